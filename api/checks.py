@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit
-from ..models.kubernetes.budgets import Scales, fill_status
+from ..models.kubernetes.budgets import fill_status
 from ..models.kubernetes.defaulting import default_pod
+from ..models.lifecycle.owners import Owners
 from ..models.validation import check, check_new, title
 from .builders.rounds import FIELDS
 
@@ -45,7 +46,7 @@ def admissible(snapshot: Snapshot) -> Snapshot:
         check(snapshot.configuration, "")
     classes = PriorityClasses(snapshot.priority_classes)
     pods = tuple(with_defaults_and_priority(pod, classes) for pod in snapshot.pods)
-    budgets = fill_status(snapshot.pod_disruption_budgets, pods, Scales(), snapshot.now)
+    budgets = fill_status(snapshot.pod_disruption_budgets, pods, Owners(snapshot), snapshot.now)
     return replace(
         snapshot,
         pods=pods,

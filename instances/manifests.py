@@ -12,14 +12,8 @@ from typing import Any
 
 from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit, admit_pods
-from ..models.kubernetes.budgets import Scales, fill_status
+from ..models.kubernetes.budgets import fill_status
 from ..models.kubernetes.config import KubeSchedulerConfiguration
-from ..models.kubernetes.controllers import (
-    Deployment,
-    ReplicaSet,
-    ReplicationController,
-    StatefulSet,
-)
 from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.kube_version import detect_release
 from ..models.kubernetes.node import Node
@@ -32,7 +26,7 @@ from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import OBJECT_FIELDS, Snapshot
-from .expand import expand_controllers, missing_claim_notes, unexpanded_notes
+from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_notes
 from .gangs.translate import translated
 from .notes.unmodelled import unmodelled_fields
 from .parsing.files import read_files
@@ -144,12 +138,6 @@ def _assemble(
         now = now.replace(tzinfo=UTC)
     classes = PriorityClasses(objects.of(PriorityClass))
     pods = admit_pods(objects.with_files(Pod), classes)
-    scales = Scales(
-        deployments=objects.of(Deployment),
-        replica_sets=objects.of(ReplicaSet),
-        stateful_sets=objects.of(StatefulSet),
-        replication_controllers=objects.of(ReplicationController),
-    )
     release, release_note = detect_release(
         (info.server_version for info in objects.of(SnapshotInfo)),
         (node.status.node_info.kubelet_version for node in objects.of(Node) if node.status.node_info),
@@ -157,7 +145,7 @@ def _assemble(
     stored: dict[str, Any] = {field: objects.of(model) for model, field in OBJECT_FIELDS.items()}
     stored.update(
         pods=pods,
-        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, scales, now),
+        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, owners_among(objects), now),
         pod_groups=tuple(admit(group, classes, file) for file, group in objects.with_files(PodGroup)),
         composite_pod_groups=tuple(
             admit(group, classes, file) for file, group in objects.with_files(CompositePodGroup)

@@ -9,11 +9,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..instances.parsing.objects import first_few
-from ..instances.what_if.workloads import active_pods
 from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
-from ..models.lifecycle.owners import Owners, owner_key
+from ..models.lifecycle.owners import Owners, active_pods, owner_key
 from ..models.lifecycle.rollouts import rolling_workloads
 
 if TYPE_CHECKING:
@@ -112,16 +111,13 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
     created = {*changed.new_pods, *changed.recreated}
     pods = [pod for pod in changed.snapshot.pods if pod.key in created]
     yield from of_new_pods(before, pods)
-    after, added = changed.snapshot, set(changed.new_pods)
-    parallel = {item.key for item in after.stateful_sets if item.spec.pod_management_policy == "Parallel"}
+    owners, added = Owners(changed.snapshot), set(changed.new_pods)
     yield from assumption_about(
         "missing pods are created at once, without waiting for lower ordinals to be ready",
         workloads_of(
             pod
             for pod in pods
-            if (owner := owner_key(pod))[0] == "StatefulSet"
-            and owner[1] not in parallel
-            and (owner not in changed.rollouts or pod.key in added)
+            if owners.starts_in_order(pod) and (owner_key(pod) not in changed.rollouts or pod.key in added)
         ),
     )
     yield from assumption_about(

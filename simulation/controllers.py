@@ -15,8 +15,9 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup, PodTemplateSpec
+from ..models.kubernetes.workload_kinds import TEMPLATE_HASH
 from ..models.lifecycle.jobs import has_ended, job_labels, retries_left
-from ..models.lifecycle.rollouts import TEMPLATE_HASH, new_replica_set, rollout_limits, template_hash
+from ..models.lifecycle.rollouts import new_replica_set, rollout_limits, template_hash
 from ..models.lifecycle.surplus import condemned_pods, deletion_rank, ordinals_of
 from .agenda import LATE
 from .disruptions import Disruptions

@@ -11,20 +11,17 @@ from typing import TYPE_CHECKING
 
 from ..framework.index.cluster import Cluster
 from ..framework.rules.budgets import budgets
-from ..models.kubernetes.budgets import DELETION_TIMEOUT, Scales, fill_status
-from ..models.kubernetes.controllers import Deployment, ReplicaSet, ReplicationController, StatefulSet
+from ..models.kubernetes.budgets import DELETION_TIMEOUT, fill_status
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
+from ..models.kubernetes.workload_kinds import SCALABLE_KINDS
 from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
 from .live_cluster import LivePdbTracker
 from .world import World
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-# The kinds whose replica counts a PodDisruptionBudget's expected number of pods comes from.
-_SCALED = ("Deployment", "ReplicaSet", "StatefulSet", "ReplicationController")
 
 
 class EvictionResponse(IntEnum):
@@ -51,9 +48,8 @@ class Disruptions:
         self._covered: dict[str, dict[str, None]] = {}  # budget -> the keys of its pods
         self._by_namespace: dict[str, list[str]] = {}  # namespace -> the keys of its budgets
         self._dirty: dict[str, None] = {}  # the budgets whose status must be recomputed
-        self._scales: Scales | None = None
         self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
-        world.listeners.add(self._changed, "PodDisruptionBudget", *_SCALED)
+        world.listeners.add(self._changed, "PodDisruptionBudget", *SCALABLE_KINDS)
 
     # -- counting ------------------------------------------------------------
 
@@ -67,8 +63,7 @@ class Disruptions:
         item = new if new is not None else old
         if isinstance(item, PodDisruptionBudget):
             self._budget_changed(old, new)
-        elif item is not None and item.kind in _SCALED:
-            self._scales = None
+        elif item is not None:
             self._dirty.update(dict.fromkeys(self._by_namespace.get(item.namespace, ())))
 
     def _budget_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -108,14 +103,6 @@ class Disruptions:
         if key not in self._dirty:
             return stored
         del self._dirty[key]
-        if self._scales is None:
-            objects = world.objects
-            self._scales = Scales(
-                deployments=objects.all(Deployment),
-                replica_sets=objects.all(ReplicaSet),
-                stateful_sets=objects.all(StatefulSet),
-                replication_controllers=objects.all(ReplicationController),
-            )
         pods = [pod for each in self._covered[key] if (pod := world.pod(each)) is not None]
         names = {pod.name for pod in pods}
         disrupted = {
@@ -124,7 +111,7 @@ class Disruptions:
             if name in names and world.now - when < DELETION_TIMEOUT
         }
         status = stored.status.model_copy(update={"disruptions_allowed": None, "disrupted_pods": disrupted})
-        [counted] = fill_status([stored.model_copy(update={"status": status})], pods, self._scales, world.now)
+        [counted] = fill_status([stored.model_copy(update={"status": status})], pods, world.owners, world.now)
         world.objects.put(counted)
         return counted
 

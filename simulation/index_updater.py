@@ -30,16 +30,14 @@ from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ..models.snapshot import Snapshot
 from .live_cluster import LiveCluster, LiveState
 from .shapes import Shapes
 from .slots import ShapeSlots, Slot, Slots
 from .snapshots import FIELDS, snapshot_of_store
 
-_CONTROLLERS: Final = frozenset(
-    ("ReplicaSet", "StatefulSet", "ReplicationController", "Deployment", "Job", "DaemonSet")
-)
-_INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "PriorityClass"} - _CONTROLLERS
+_INDEXED: Final = frozenset(FIELDS) - {"Node", "Pod", "PodDisruptionBudget", "PriorityClass", *BUILT_IN_KINDS}
 """The kinds whose changes rebuild the index. Only a controller's selector matters, and it is immutable."""
 
 

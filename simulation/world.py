@@ -23,6 +23,7 @@ from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..models.lifecycle.owners import OWNER_MODELS, Owners
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
@@ -53,6 +54,8 @@ class World:
         The record of the run.
     listeners : Listeners
         The components that are notified of changes.
+    owners : Owners
+        The current workloads.
     factory : PodFactory
         Applies the current LimitRanges and RuntimeClasses to new pods. It ignores ResourceQuotas.
     """
@@ -75,6 +78,8 @@ class World:
         self.index = IndexUpdater(self.objects, scenario.snapshot, lambda: self.now)
         self.record = Record(self.clock)
         self.listeners = Listeners()
+        self.owners = Owners(scenario.snapshot.custom_resources)
+        self.listeners.add(self.owners.record_change, *OWNER_MODELS)
         self._handlers = EventHandlers(self.queue)
         self._pods = self.objects.by_key(Pod)
         self._nodes = self.objects.by_key(Node)

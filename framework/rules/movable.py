@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from ...models.kubernetes.controllers import Job
-from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.daemons import is_daemon, is_mirror
 from ...models.lifecycle.eviction import ignores_budgets
 from ...models.lifecycle.jobs import failing_jobs, retries_left
@@ -239,7 +238,7 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
     matches_never_move = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[UnmovableReason, bool], ...] = (
         ("terminating", info.terminating),
-        ("stops-with-node", stops_with_node(_workload_kinds(cluster), pod)),
+        ("stops-with-node", stops_with_node(factory.owners.kinds, pod)),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
         ("never-move", matches_never_move),
@@ -259,11 +258,6 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
     if len(budgets_covering(cluster, i)) > 1 and not ignores_budgets(pod):
         return "several-budgets"
     return "not-admitted" if factory.rejects_replacement(pod) else None
-
-
-@cached(Dependency.INPUT)
-def _workload_kinds(cluster: Cluster) -> KindTable:
-    return KindTable(cluster.snapshot.custom_resources)
 
 
 @cached(Dependency.INPUT)

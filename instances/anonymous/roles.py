@@ -206,7 +206,7 @@ _ROLES: Final = {
     ),
     "WorkloadKindSpec": (
         "group=group kind=kind wraps=drop submitsFrom=drop units=drop restartPolicy=drop restartsAlone=drop "
-        "nameLabel=key unitLabel=key"
+        "nameLabel=key unitLabel=key revisionLabel=key"
     ),
     "NodePoolSpec": "limits=amounts",
     "PoolDisruption": "consolidationPolicy=enum consolidateAfter=keep",

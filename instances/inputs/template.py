@@ -6,7 +6,7 @@ It comes from a file, or from the instance itself.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, TypeVar, get_args
+from typing import TYPE_CHECKING, TypeVar
 
 from ...models.errors import InputError, KubestowError
 from ...models.inputs.template import Template
@@ -20,7 +20,7 @@ from ...models.kubernetes.scheduling import PodGroup, PriorityClass
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.lifecycle.daemons import pinned_to
 from ...models.lifecycle.jobs import job_labels
-from ...models.lifecycle.owners import PodOwner, owner_key
+from ...models.lifecycle.owners import OWNER_MODELS, PodOwner, owner_key
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ..gangs.template import as_new_job, template_of_existing_gang, template_of_new_gang
 from ..parsing.files import read_files
@@ -53,7 +53,10 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     groups = objects.of(PodGroup)
     # The file's pods, or else its topmost workloads.
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
-        item for kind in get_args(PodOwner) for item in objects.of(kind) if not objects.has(*owner_key(item))
+        item
+        for kind in OWNER_MODELS.values()
+        for item in objects.of(kind)
+        if not objects.has(*owner_key(item))
     ]
     file_claim_templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
     claims = (
@@ -145,7 +148,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
 
 def _template_of_reference(snapshot: Snapshot, reference: str) -> Template:
     """Return the template of an object of the snapshot that is named with its kind, such as `deploy/web`."""
-    source = find(snapshot, reference, ("Pod", *(kind.__name__ for kind in get_args(PodOwner))))
+    source = find(snapshot, reference, ("Pod", *OWNER_MODELS))
     its_pods = (pod for pod in snapshot.pods if pod is source or owner_key(pod) == (source.kind, source.key))
     existing_pod = next(its_pods, None)
     new_pod = _new_pod(source, snapshot, snapshot.name)

@@ -14,6 +14,8 @@ from ...models.kubernetes.affinity import PodAffinityTerm
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import ResourceClaimSpec
 from ...models.kubernetes.storage import PersistentVolumeClaim
+from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS
+from ...models.lifecycle.owners import workloads_in
 from ...models.snapshot import Snapshot
 from ..dump import kubectl_resource_name
 
@@ -21,7 +23,7 @@ _NOT_FOUND: Final = "each is treated as missing"
 # The owners by which default topology spreading groups pods.
 _SPREADING: Final = ("ReplicaSet", "StatefulSet", "ReplicationController")
 
-OWNERS: Final = (*_SPREADING, "DaemonSet", "Job")
+OWNERS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if not row.revision_label)
 """Kinds of workloads that pods belong to."""
 
 
@@ -84,16 +86,9 @@ def _owners(
     exempt: Collection[str],
     consequence: str,
 ) -> Iterator[str]:
-    by_kind = {
-        "ReplicaSet": snapshot.replica_sets,
-        "StatefulSet": snapshot.stateful_sets,
-        "ReplicationController": snapshot.replication_controllers,
-        "DaemonSet": snapshot.daemon_sets,
-        "Job": snapshot.jobs,
-    }
     owners = Counter(owner.kind for pod in pods if (owner := pod.metadata.controller) is not None)
     for kind in kinds:
-        if owners[kind] and not by_kind[kind] and kind not in exempt:
+        if owners[kind] and not workloads_in(snapshot, [kind]) and kind not in exempt:
             yield _line(kind, owners[kind], consequence)
 
 

@@ -16,6 +16,7 @@ from ...models.kubernetes.admission import PriorityClasses, admit
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
 from .references import find, with_object
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
 
 # One part of a path: a name, in which a backslash escapes a character, and any list indices after it.
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
-_TEMPLATED: Final = ("ReplicaSet", "Deployment", "StatefulSet", "Job", "DaemonSet")
 
 
 def path_of(text: str) -> list[str | int]:
@@ -135,7 +135,7 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
     notes = list(changed.notes)
     # An edited template starts a rollout, for which the first original is kept. The raw templates are
     # compared, because a field that the model drops, such as an annotation, starts one too.
-    if old.kind in _TEMPLATED and _template(raw) != _template(old.to_manifest()):
+    if old.kind in BUILT_IN_KINDS and _template(raw) != _template(old.to_manifest()):
         originals = {(old.kind, old.key): old.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
     elif new == old:

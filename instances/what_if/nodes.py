@@ -25,15 +25,12 @@ from ...models.inputs.changes import (
 )
 from ...models.lifecycle.daemons import is_daemon, target_node
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
-from ...models.lifecycle.owners import Owners
-from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
-from ..parsing.objects import first_few
+from .pods import delete_and_recreate_pods
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, KeysView
 
     from ...models.kubernetes.node import Node
-    from ...models.kubernetes.pod import Pod
     from ...models.kubernetes.resource_api import ResourceSlice
     from ...models.snapshot import Snapshot
 
@@ -107,36 +104,6 @@ def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCl
         new_nodes=tuple(name for name in changed.new_nodes if name not in names),
         lost_nodes=(*changed.lost_nodes, *(name for name in names if name not in changed.new_nodes)),
     )
-
-
-def delete_and_recreate_pods(
-    changed: ChangedCluster, pods: Collection[Pod], failed_nodes: Collection[str]
-) -> ChangedCluster:
-    """Delete pods of failed nodes; their controllers replace those that they can."""
-    owners = Owners(changed.snapshot)
-    fates = {pod.key: "removed" if is_daemon(pod) else fate_of(pod, owners) for pod in pods}
-    reasons = not_replaced(changed.snapshot, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes)
-    fates.update(dict.fromkeys(reasons, "lost"))
-    recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
-    snapshot = without_pods(changed.snapshot, fates.keys() - recreated.keys(), recreated)
-    notes = (
-        f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
-        for reason in dict.fromkeys(reasons.values())
-    )
-    return replace(
-        changed,
-        snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, failed_nodes) for pod in snapshot.pods)),
-        recreated={**changed.recreated, **recreated},
-        lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
-        removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
-        notes=(*changed.notes, *notes),
-    )
-
-
-def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
-    if pod.status.nominated_node_name not in names:
-        return pod
-    return pod.model_copy(update={"status": pod.status.model_copy(update={"nominated_node_name": None})})
 
 
 # -- adding nodes ------------------------------------------------------------

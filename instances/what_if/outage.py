@@ -10,14 +10,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.meta import Condition
 from ...models.kubernetes.node import Node, Taint
 from ...models.lifecycle.daemons import is_daemon, is_mirror
-from ...models.lifecycle.jobs import waits_for_termination
-from ...models.lifecycle.owners import Owners, owner_key, renamed_pod
+from ...models.lifecycle.owners import Owners, renamed_pod
 from ..parsing.objects import first_few
-from .nodes import delete_and_recreate_pods, nodes_of_zone
+from .nodes import nodes_of_zone
+from .pods import delete_and_recreate_pods
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -35,7 +34,9 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
     owners = Owners(before)
     affected = [pod for pod in before.pods if pod.spec.node_name in names and not pod.is_terminal]
     # A pod is never evicted, or is evicted but blocks its replacement, or is evicted and replaced.
-    blocking = [pod.key for pod in affected if not _never_evicted(pod) and _blocks_replacement(pod, owners)]
+    blocking = [
+        pod.key for pod in affected if not _never_evicted(pod) and owners.replaces_after_termination(pod)
+    ]
     not_replaced = {*blocking, *(pod.key for pod in affected if _never_evicted(pod))}
     replaced = [pod for pod in affected if pod.key not in not_replaced]
     changed = delete_and_recreate_pods(changed, replaced, failed_nodes=names)
@@ -69,13 +70,6 @@ def _never_evicted(pod: Pod) -> bool:
     )
     first = next(matching, None)  # the taint eviction controller uses only the first match
     return is_daemon(pod) or is_mirror(pod) or (first is not None and first.toleration_seconds is None)
-
-
-def _blocks_replacement(pod: Pod, owners: Owners) -> bool:
-    """Whether the controller waits for a terminating pod to end."""
-    if isinstance(job := owners.of(pod), Job):
-        return waits_for_termination(job)
-    return owner_key(pod)[0] == "StatefulSet"
 
 
 def _not_ready(pod: Pod, now: datetime) -> Pod:

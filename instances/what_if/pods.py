@@ -1,6 +1,6 @@
-"""Delete a pod for `kubestow what-if`, immediately, like `kubectl delete --grace-period=0 --force`.
+"""Delete pods for `kubestow what-if`, immediately, like `kubectl delete --grace-period=0 --force`.
 
-The pod's *fate* is `again` if its controller recreates it, `lost` if nothing does, and `removed` if it is no
+A pod's *fate* is `again` if its controller recreates it, `lost` if nothing does, and `removed` if it is no
 longer wanted.
 """
 
@@ -9,11 +9,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...models.lifecycle.daemons import is_daemon
 from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
+from ...models.lifecycle.restarts import restarts_of
+from ..parsing.objects import first_few
 from .references import find
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ...models.inputs.changes import ChangedCluster, DeletePod
     from ...models.kubernetes.pod import Pod
 
@@ -21,22 +26,45 @@ if TYPE_CHECKING:
 def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
-    fate = fate_of(pod, Owners(changed.snapshot))
-    if fate == "again" and (reason := not_replaced(changed.snapshot, [pod]).get(pod.key)):
-        fate = "lost"
-        changed = replace(changed, notes=(*changed.notes, f"{pod.key} is lost: {reason}"))
-    keys = frozenset({pod.key})
-    recreated = keys if fate == "again" else frozenset[str]()
-    removed = keys - recreated
-    changed = replace(
+    return delete_and_recreate_pods(changed, [pod])
+
+
+def delete_and_recreate_pods(
+    changed: ChangedCluster, pods: Collection[Pod], failed_nodes: Collection[str] = ()
+) -> ChangedCluster:
+    """Delete pods, and those that restart with them; their controllers replace those that they can."""
+    before = changed.snapshot
+    owners, restarts = Owners(before), restarts_of(before)
+    keys = {pod.key for pod in pods}
+    restarted = {
+        key for group in {restarts.restarted_with.get(key, ()) for key in keys} for key in group
+    } - keys
+    pods = [*pods, *(pod for pod in before.pods if pod.key in restarted)]
+    fates = {pod.key: "removed" if failed_nodes and is_daemon(pod) else fate_of(pod, owners) for pod in pods}
+    reasons = not_replaced(before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes)
+    reasons.update(dict.fromkeys(sorted(keys & restarts.ends_job), "its Job fails"))
+    fates.update(dict.fromkeys(reasons, "lost"))
+    recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
+    gone = fates.keys() - recreated.keys()
+    snapshot = without_pods(before, gone, recreated)
+    notes = [
+        f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
+        for reason in dict.fromkeys(reasons.values())
+    ]
+    if restarted:
+        notes.append(f"these pods restart with their group: {first_few(sorted(restarted))}")
+    return replace(
         changed,
-        snapshot=without_pods(changed.snapshot, removed, recreated),
-        new_pods=tuple(key for key in changed.new_pods if key not in removed),
+        snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, failed_nodes) for pod in snapshot.pods)),
+        new_pods=tuple(key for key in changed.new_pods if key not in gone),
+        recreated={**changed.recreated, **recreated},
+        lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
+        removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
+        notes=(*changed.notes, *notes),
     )
-    match fate:
-        case "again":
-            return replace(changed, recreated={**changed.recreated, pod.key: pod.spec.node_name or ""})
-        case "lost":
-            return replace(changed, lost=(*changed.lost, pod.key))
-        case "removed":
-            return replace(changed, removed=(*changed.removed, pod.key))
+
+
+def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
+    if pod.status.nominated_node_name not in names:
+        return pod
+    return pod.model_copy(update={"status": pod.status.model_copy(update={"nominated_node_name": None})})

@@ -6,11 +6,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.controllers import Deployment
-from ...models.lifecycle.owners import Owners
+from ...models.lifecycle.owners import Owners, active_pods
 from ...models.lifecycle.revisions import revision_of, up_to_date_pods
 from ...models.lifecycle.rollouts import has_automatic_updates, rolling_workloads, updates_pod
 from ...models.validation import title
-from .workloads import active_pods
 
 if TYPE_CHECKING:
     from ...models.inputs.changes import ChangedCluster

@@ -8,16 +8,17 @@ Source: kubernetes pkg/controller/{replicaset,statefulset,job}.
 
 from __future__ import annotations
 
-from dataclasses import fields, replace
-from typing import TYPE_CHECKING, Any, Final
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
-from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.controllers import ReplicaSet
 from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.workload_kinds import SCALABLE_KINDS
+from ...models.lifecycle.owners import Owners, PodOwner, active_pods, with_replicas, workloads_in
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
-from ...models.lifecycle.surplus import condemned_pods, deletion_rank
+from ...models.lifecycle.surplus import surplus_pods
 from ...models.validation import title
 from ..expand import expand_workload
 from ..parsing.objects import Objects
@@ -28,8 +29,6 @@ if TYPE_CHECKING:
     from ...models.inputs.changes import ChangedCluster, ScaleWorkload
     from ...models.snapshot import Snapshot
 
-_SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
-
 
 def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     """Set a workload's replicas, or a Job's parallelism."""
@@ -38,12 +37,12 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
         raise KubestowError(
             f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MAX_PODS}"
         )
-    old = find(snapshot, change.workload, _SCALABLE)
-    _require_unmanaged(snapshot, old)
-    field = "parallelism" if isinstance(old, Job) else "replicas"
-    new = old.model_copy(update={"spec": old.spec.model_copy(update={field: change.replicas})})
+    old = find(snapshot, change.workload, SCALABLE_KINDS)
+    if parent := Owners(snapshot).of(old):
+        raise KubestowError(f"{title(old)} is managed by {title(parent)}; scale that instead")
+    new = with_replicas(old, change.replicas)
     snapshot = with_object(snapshot, old, new)
-    surplus = dict.fromkeys(_surplus(snapshot, new))  # an ordered set
+    surplus = dict.fromkeys(pod.key for pod in surplus_pods(new, active_pods(snapshot, new), change.replicas))
     snapshot = without_pods(snapshot, surplus, ())
     existing = len(snapshot.pods)
     snapshot, notes = _with_missing_pods(snapshot, new)
@@ -58,68 +57,11 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     )
 
 
-def _require_unmanaged(snapshot: Snapshot, item: KubeObject) -> None:
-    """Refuse to scale a workload that a Deployment of the input would scale back."""
-    owner = item.metadata.controller
-    if owner is not None and owner.kind == "Deployment":
-        key = f"{item.namespace}/{owner.name}"
-        if any(parent.key == key for parent in snapshot.deployments):
-            raise KubestowError(f"{title(item)} is managed by Deployment {key}; scale that instead")
-
-
-def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
-    """Return a workload's pods that have not finished and are not terminating."""
-    members = _WorkloadMembers(snapshot, item)
-    return [pod for pod in snapshot.pods if not pod.is_terminal and not pod.is_terminating and pod in members]
-
-
-def _surplus(snapshot: Snapshot, item: Any) -> list[str]:
-    """Return the keys of a workload's surplus pods, in deletion order."""
-    active = active_pods(snapshot, item)
-    if isinstance(item, StatefulSet):
-        return [pod.key for pod in condemned_pods(item, active)]
-    desired: int = (item.spec.parallelism if isinstance(item, Job) else item.spec.replicas) or 0
-    return [pod.key for pod in sorted(active, key=deletion_rank)[: max(0, len(active) - desired)]]
-
-
-class _WorkloadMembers:
-    """The set of a workload's pods. For a Deployment, it includes the pods of its ReplicaSets."""
-
-    def __init__(self, snapshot: Snapshot, item: KubeObject) -> None:
-        self._item = item
-        self._deployment = isinstance(item, Deployment)
-        self._sets: dict[str, bool] = {}  # whether the workload owns each ReplicaSet of its namespace
-        for each in snapshot.replica_sets:
-            if each.namespace == item.namespace:
-                owner = each.metadata.controller
-                self._sets[each.name] = owner is not None and (owner.kind, owner.name) == (
-                    item.kind,
-                    item.name,
-                )
-
-    def __contains__(self, pod: Pod) -> bool:
-        owner, item = pod.metadata.controller, self._item
-        if owner is None or pod.namespace != item.namespace:
-            return False
-        if (owner.kind, owner.name) == (item.kind, item.name):
-            return True
-        if not self._deployment or owner.kind != "ReplicaSet":
-            return False
-        # A ReplicaSet that is not in the input is recognised by its name, <deployment>-<hash>.
-        prefix = f"{item.name}-"
-        name_matches = owner.name.startswith(prefix) and "-" not in owner.name.removeprefix(prefix)
-        return self._sets.get(owner.name, name_matches)
-
-
-def _with_missing_pods(snapshot: Snapshot, item: KubeObject) -> tuple[Snapshot, list[str]]:
+def _with_missing_pods(snapshot: Snapshot, item: PodOwner) -> tuple[Snapshot, list[str]]:
     """Create a workload's missing pods; return the snapshot and admission's rejections."""
     objects = Objects()
-    for field in fields(snapshot):
-        items = getattr(snapshot, field.name)
-        if isinstance(items, tuple):
-            for each in items:
-                if isinstance(each, KubeObject):
-                    objects.include("", each)
+    for each in (*workloads_in(snapshot), *snapshot.pods):
+        objects.include("", each)
     expand_workload(objects, item)
     pods = [_created(pod, snapshot) for pod in objects.of(Pod)[len(snapshot.pods) :]]
     return with_new_pods(replace(snapshot, replica_sets=objects.of(ReplicaSet)), pods)

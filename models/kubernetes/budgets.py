@@ -14,10 +14,9 @@ Source: kubernetes pkg/controller/disruption/disruption.go.
 
 from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
+from typing import Protocol
 
-from .controllers import Deployment, ReplicaSet, ReplicationController, StatefulSet
 from .label_index import LabelIndex
-from .meta import KubeObject
 from .pod import Pod
 from .policy import PodDisruptionBudget
 
@@ -25,46 +24,11 @@ DELETION_TIMEOUT = timedelta(minutes=2)
 """How long a pod in `disruptedPods` is assumed to be about to terminate."""
 
 
-class Scales:
-    """How many replicas the controllers of an input want, by (kind, namespace, name).
+class Scales(Protocol):
+    """The replica counts of an input's workloads; see `lifecycle.owners.Owners`."""
 
-    Parameters
-    ----------
-    deployments, replica_sets, stateful_sets, replication_controllers : iterable
-        The controllers of the input. A ReplicaSet counts as its Deployment, if that is known.
-    """
-
-    def __init__(
-        self,
-        *,
-        deployments: Iterable[Deployment] = (),
-        replica_sets: Iterable[ReplicaSet] = (),
-        stateful_sets: Iterable[StatefulSet] = (),
-        replication_controllers: Iterable[ReplicationController] = (),
-    ) -> None:
-        self._replicas: dict[tuple[str, str, str], int] = {}
-        self._parents: dict[tuple[str, str, str], tuple[str, str, str]] = {}
-        for group in (deployments, replica_sets, stateful_sets, replication_controllers):
-            for item in group:
-                self._replicas[item.kind, item.namespace, item.name] = item.spec.replicas
-                parent = _controller_key(item)
-                if parent is not None:
-                    self._parents[item.kind, item.namespace, item.name] = parent
-
-    def scale_of(self, pod: Pod) -> tuple[tuple[str, str, str], int] | None:
-        """Return the scaled controller of a pod and its number of replicas, or None if there is none."""
-        key = _controller_key(pod)
-        if key is None:
-            return None
-        parent = self._parents.get(key)
-        if parent in self._replicas:
-            key = parent
-        return (key, self._replicas[key]) if key in self._replicas else None
-
-
-def _controller_key(item: KubeObject) -> tuple[str, str, str] | None:
-    owner = item.metadata.controller
-    return None if owner is None else (owner.kind, item.namespace, owner.name)
+    def scale_of(self, pod: Pod) -> tuple[str, int] | None:
+        """Return the scaled workload of a pod and its number of replicas, or None if there is none."""
 
 
 def fill_status(
@@ -153,7 +117,7 @@ def _expected_and_desired(
 
 def _expected_pods(matching: Sequence[Pod], scales: Scales) -> int:
     """Return the replicas of the pods' controllers, plus one for each pod without a known controller."""
-    replicas: dict[tuple[str, str, str], int] = {}
+    replicas: dict[str, int] = {}
     unmanaged = 0
     for pod in matching:
         scale = scales.scale_of(pod)

@@ -19,14 +19,6 @@ from .workload_kinds import SPARK, KindTable, PodSetPaths, WorkloadKindSpec
 
 _REDUCED_FIELD: Final = "reducedPodSets"
 _FINISHED_STATES: Final = ("Complete", "Completed", "Succeeded", "Failed")
-_REPLICAS: Final = PodSetPaths(template="spec.template", count=("spec.replicas",))
-# The pod sets of Kubernetes' own kinds, for when a wrapper such as an AppWrapper contains one.
-_BUILT_IN_POD_SETS: Final = {
-    "Pod": PodSetPaths(template=""),
-    "Deployment": _REPLICAS,
-    "StatefulSet": _REPLICAS,
-    "Job": PodSetPaths(template="spec.template", count=("spec.parallelism",), at_most="spec.completions"),
-}
 
 
 class CustomPodSet(CustomPart):
@@ -103,9 +95,9 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
             if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
                 copies = _count(inner, inner_row.units)
                 sets = _pod_sets(inner, inner_row, table)
-            elif kind in _BUILT_IN_POD_SETS:
+            elif kind == "Pod":
                 copies = 1
-                sets = _pod_sets_at(inner, _BUILT_IN_POD_SETS[kind])
+                sets = _pod_sets_at(inner, PodSetPaths(template=""))
             else:
                 continue
             for item in sets:

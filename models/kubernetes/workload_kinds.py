@@ -1,10 +1,10 @@
-"""The table of operators' kinds: where their pod sets are, and how their pods start and restart.
+"""The table of controller kinds: where their pod sets are, and how their pods start and are replaced.
 
 A *pod set* is a number of identical pods, and a *unit* is one independent copy of all of a workload's pod
 sets. A path is a dotted list of fields; `|` separates alternatives. Each *row* of the table is a
 `WorkloadKindSpec`, and users add one with a `WorkloadKind` object.
 
-Sources: each project's API types, and their integrations in kueue pkg/controller/jobs.
+Sources: kubernetes pkg/controller; each project's API types, and kueue pkg/controller/jobs.
 """
 
 from collections.abc import Iterable
@@ -14,6 +14,7 @@ from pydantic import Field
 
 from .base import Bool, Texts
 from .custom import ClusterResource, Count, CustomPart
+from .meta import KubeObject
 from .pod import Pod
 
 
@@ -53,6 +54,15 @@ class WorkloadKindSpec(CustomPart):
 
     Attributes
     ----------
+    manages : str or None
+        How many pods the controller keeps: a number of interchangeable `replicas`, one for each of its
+        `ordinals`, enough for its `completions`, or one on each of the `nodes`. None for an operator's units.
+    replaces : str
+        When a deleted pod is replaced: `at-once`, or `after-termination`. A Job's own policy overrides this.
+    template_edit : str
+        Whether an edited template `rolls-out`, applies to `new-pods` only, or is `rejected`.
+    revision_label : str
+        For a kind that has a ReplicaSet for each revision: the pod label that ends the ReplicaSet's name.
     wraps : str
         A list whose entries have a `template` that is another workload.
     submits, submits_from : str
@@ -63,6 +73,8 @@ class WorkloadKindSpec(CustomPart):
         Whether a unit is useless until all its pods run.
     restarts_together : bool
         Whether losing one pod recreates its whole unit.
+    leader_owns_workers : bool
+        Whether a pod owns the workload that has its name, whose pods are therefore deleted with it.
     restart_policy, restarts_alone : str, tuple of str
         The path of a field, and the values of that field that turn `restarts_together` off. The empty string
         stands for an absent field.
@@ -81,12 +93,17 @@ class WorkloadKindSpec(CustomPart):
     group: str = Field(min_length=1)
     kind: str = Field(min_length=1)
     pod_sets: tuple[PodSetPaths, ...] = ()
+    manages: Literal["replicas", "ordinals", "completions", "nodes"] | None = None
+    replaces: Literal["at-once", "after-termination"] = "at-once"
+    template_edit: Literal["rolls-out", "new-pods", "rejected"] = "new-pods"
+    revision_label: str = ""
     wraps: str = ""
     submits: Literal["job-template", "argo-steps", "volcano-flows"] | None = None
     submits_from: str = "spec.jobTemplate"
     units: str = ""
     starts_together: Bool = False
     restarts_together: Bool = False
+    leader_owns_workers: Bool = False
     restart_policy: str = ""
     restarts_alone: Texts = ()
     name_label: str = ""
@@ -95,6 +112,11 @@ class WorkloadKindSpec(CustomPart):
     switches_over: Bool = False
     stops_with_node: Bool = False
     migrates: Bool = False
+
+    @property
+    def has_replicas(self) -> bool:
+        """Whether the controller keeps a stated number of pods, however often they are deleted."""
+        return self.manages in ("replicas", "ordinals")
 
     def restarts_together_under(self, policy: str) -> bool:
         """Whether losing one pod recreates its unit, given the object's restart policy; empty if unset."""
@@ -114,6 +136,7 @@ def _kubeflow(kind: str, field: str) -> WorkloadKindSpec:
         group="kubeflow.org",
         kind=kind,
         pod_sets=(PodSetPaths(each=f"spec.{field}ReplicaSpecs", count=("replicas",)),),
+        replaces="after-termination",
         starts_together=True,
         name_label="training.kubeflow.org/job-name",
     )
@@ -140,8 +163,61 @@ SPARK: Final = ("sparkoperator.k8s.io", "SparkApplication")
 _EXECUTORS: Final = "spec.executor.instances|spec.dynamicAllocation.initialExecutors"
 _LEADER_WORKER: Final = "spec.leaderWorkerTemplate"
 _JOB_SPEC: Final = "template.spec"
+_REPLICAS: Final = (PodSetPaths(template="spec.template", count=("spec.replicas",)),)
+
+TEMPLATE_HASH: Final = "pod-template-hash"
+
+BUILT_IN_KINDS: Final = {
+    row.kind: row
+    for row in (
+        WorkloadKindSpec(
+            group="apps",
+            kind="Deployment",
+            pod_sets=_REPLICAS,
+            manages="replicas",
+            template_edit="rolls-out",
+            revision_label=TEMPLATE_HASH,
+        ),
+        WorkloadKindSpec(group="apps", kind="ReplicaSet", pod_sets=_REPLICAS, manages="replicas"),
+        WorkloadKindSpec(
+            group="apps",
+            kind="StatefulSet",
+            pod_sets=_REPLICAS,
+            manages="ordinals",
+            replaces="after-termination",
+            template_edit="rolls-out",
+        ),
+        WorkloadKindSpec(group="v1", kind="ReplicationController", pod_sets=_REPLICAS, manages="replicas"),
+        WorkloadKindSpec(group="apps", kind="DaemonSet", manages="nodes", template_edit="rolls-out"),
+        WorkloadKindSpec(
+            group="batch",
+            kind="Job",
+            pod_sets=(
+                PodSetPaths(
+                    template="spec.template", count=("spec.parallelism",), at_most="spec.completions"
+                ),
+            ),
+            manages="completions",
+            template_edit="rejected",
+        ),
+    )
+}
+"""The rows of Kubernetes' own controllers, which have typed models, by kind."""
+
+SCALABLE_KINDS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if row.pod_sets)
+"""Those that state a number of pods."""
+
+UNKNOWN_KIND: Final = WorkloadKindSpec(group="unknown", kind="Unknown")
+"""The row of any other controller: it replaces a deleted pod at once, with a copy."""
 
 WORKLOAD_KINDS: Final = (
+    WorkloadKindSpec(
+        group="argoproj.io",
+        kind="Rollout",
+        manages="replicas",
+        template_edit="rolls-out",
+        revision_label="rollouts-pod-template-hash",
+    ),
     WorkloadKindSpec(
         group="jobset.x-k8s.io",
         kind="JobSet",
@@ -177,6 +253,7 @@ WORKLOAD_KINDS: Final = (
         units="spec.replicas",
         starts_together=True,
         restarts_together=True,
+        leader_owns_workers=True,
         restart_policy=f"{_LEADER_WORKER}.restartPolicy",
         restarts_alone=("None", "Default"),
         name_label="leaderworkerset.sigs.k8s.io/name",
@@ -196,6 +273,7 @@ WORKLOAD_KINDS: Final = (
     WorkloadKindSpec(
         group="agents.x-k8s.io",
         kind="Sandbox",
+        replaces="after-termination",
         pod_sets=(PodSetPaths(name="main", template="spec.podTemplate", count=("spec.replicas",)),),
     ),
     WorkloadKindSpec(
@@ -221,20 +299,42 @@ WORKLOAD_KINDS: Final = (
         group="kubevirt.io", kind="VirtualMachineInstance", opens_own_budget=True, migrates=True
     ),
 )
-"""The built-in rows."""
+"""The rows of other projects' kinds."""
 
 
 class KindTable:
-    """The built-in rows, and those among some objects, which take precedence."""
+    """The rows above, and those among some objects, which take precedence."""
 
     def __init__(self, objects: Iterable[object] = ()) -> None:
         user_rows = (item.spec for item in objects if isinstance(item, WorkloadKind))
-        self._rows = {(row.group, row.kind): row for row in (*WORKLOAD_KINDS, *user_rows)}
+        self._rows = {
+            (row.group, row.kind): row for row in (*BUILT_IN_KINDS.values(), *WORKLOAD_KINDS, *user_rows)
+        }
         self._labelled = [row for row in self._rows.values() if row.name_label]
+        self._revisioned = [row for row in self._rows.values() if row.revision_label]
 
     def row(self, kind: str, api_version: str) -> WorkloadKindSpec | None:
         """Return the row of an object or owner reference."""
         return self._rows.get((api_version.partition("/")[0], kind))
+
+    def controller_row(self, item: KubeObject) -> WorkloadKindSpec:
+        """Return the row of an object's controller.
+
+        An unlisted kind named after a built-in one, such as OpenKruise's StatefulSet, behaves like it.
+        """
+        owner = item.metadata.controller
+        if owner is None:
+            return UNKNOWN_KIND
+        return self.row(owner.kind, owner.api_version) or BUILT_IN_KINDS.get(owner.kind, UNKNOWN_KIND)
+
+    def revision_owner(self, item: KubeObject) -> tuple[str, str] | None:
+        """Return the kind and key of the workload behind a pod's ReplicaSet, from its name NAME-HASH."""
+        owner = item.metadata.controller
+        if owner is not None and owner.kind == "ReplicaSet":
+            for row in self._revisioned:
+                if owner.name.endswith(suffix := "-" + item.metadata.labels.get(row.revision_label, "")):
+                    return row.kind, f"{item.namespace}/{owner.name.removesuffix(suffix)}"
+        return None
 
     def workload_unit_of(self, pod: Pod) -> tuple[WorkloadKindSpec, str, str] | None:
         """Return the row and key of a pod's workload, and the number of its unit; None if no row applies.
@@ -242,7 +342,8 @@ class KindTable:
         Kinds that share a label are told apart only for pods that the object controls directly.
         """
         labels, owner = pod.metadata.labels, pod.metadata.controller
-        if owner and (row := self.row(owner.kind, owner.api_version)) and not row.submits:
+        row = self.row(owner.kind, owner.api_version) if owner else None
+        if owner and row and not (row.submits or row.manages):
             return row, f"{pod.namespace}/{owner.name}", labels.get(row.unit_label, "")
         for row in self._labelled:
             if name := labels.get(row.name_label):

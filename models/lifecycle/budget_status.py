@@ -7,12 +7,12 @@ Others are recomputed as the disruption controller does.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
 
-from ..kubernetes.budgets import Scales, fill_status
+from ..kubernetes.budgets import fill_status
 from ..kubernetes.pod import Pod
 from ..kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from ..snapshot import Snapshot
+from .owners import Owners, workloads_in
 
 
 def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
@@ -36,7 +36,7 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
 def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     """Whether a budget's inputs are unchanged: its pods, their workloads and its own spec."""
     return (
-        all(getattr(before, name) is getattr(after, name) for name in _WORKLOAD_FIELDS)
+        workloads_in(before) == workloads_in(after)
         and len(before.pods) == len(after.pods)
         and all(
             one is other or _counts_equally(one, other)
@@ -45,9 +45,6 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
         and [(item.key, item.spec) for item in before.pod_disruption_budgets]
         == [(item.key, item.spec) for item in after.pod_disruption_budgets]
     )
-
-
-_WORKLOAD_FIELDS: Final = ("deployments", "replica_sets", "stateful_sets", "replication_controllers")
 
 
 def _counts_equally(one: Pod, other: Pod) -> bool:
@@ -67,10 +64,4 @@ def _recomputed(snapshot: Snapshot) -> tuple[PodDisruptionBudget, ...]:
         )
         for budget in snapshot.pod_disruption_budgets
     ]
-    scales = Scales(
-        deployments=snapshot.deployments,
-        replica_sets=snapshot.replica_sets,
-        stateful_sets=snapshot.stateful_sets,
-        replication_controllers=snapshot.replication_controllers,
-    )
-    return fill_status(without_status, snapshot.pods, scales, snapshot.now)
+    return fill_status(without_status, snapshot.pods, Owners(snapshot), snapshot.now)

@@ -6,10 +6,11 @@ Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go)
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Container, Iterable, Iterator
+from itertools import repeat
 from typing import Final
 
-from ..kubernetes.annotations import INDEX_FAILURES
+from ..kubernetes.annotations import COMPLETION_INDEX, INDEX_FAILURES
 from ..kubernetes.controllers import Job, PodFailureRule
 from ..kubernetes.label_selectors import int64
 from ..kubernetes.pod import Pod
@@ -69,11 +70,24 @@ def starts_pods(job: Job) -> bool:
     return managed and not (has_ended(job) or job.spec.suspend or job.metadata.deletion_timestamp)
 
 
-def waits_for_termination(job: Job) -> bool:
-    """Whether a Job replaces a terminating pod only once it has ended."""
-    return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
+def desired_pods(job: Job, succeeded: int, active: int) -> int:
+    """Return how many pods of a running Job should be active, given its succeeded and active pods."""
+    spec = job.spec
+    parallelism = 1 if spec.parallelism is None else spec.parallelism
+    if spec.completions is None and spec.parallelism is not None:
+        return active if succeeded else parallelism  # a work queue starts no pod after its first success
+    completions = 1 if spec.completions is None else spec.completions
+    return min(parallelism, max(completions - succeeded, 0))
 
 
 def job_labels(job: Job) -> dict[str, str]:
     """Return the labels that every pod of a Job gets."""
     return {"batch.kubernetes.io/job-name": job.name, "job-name": job.name}
+
+
+def index_marks(job: Job, used_indexes: Container[str]) -> Iterator[dict[str, str]]:
+    """Yield the label and annotation with the completion index of each next pod; empty if it has none."""
+    if job.spec.completion_mode != "Indexed":
+        return repeat({})
+    indexes = map(str, range(job.spec.completions or 0))
+    return ({COMPLETION_INDEX: index} for index in indexes if index not in used_indexes)

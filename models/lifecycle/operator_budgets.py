@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ..kubernetes.budgets import is_healthy
 from ..kubernetes.label_selectors import LabelSelector
@@ -21,13 +21,11 @@ from .owners import owner_key
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ..kubernetes.meta import KubeObject, OwnerReference
+    from ..kubernetes.meta import OwnerReference
     from ..kubernetes.pod import Pod
     from ..kubernetes.workload_kinds import WorkloadKindSpec
     from ..snapshot import Snapshot
     from .owners import Owners
-
-_BUILT_IN_GROUPS: Final = frozenset(("", "v1", "apps", "batch"))
 
 
 def budget_opening_controller(table: KindTable, pod: Pod) -> WorkloadKindSpec | None:
@@ -74,7 +72,7 @@ def operator_kind_for_budget(
         group = owner.api_version.partition("/")[0]
         row = table.row(owner.kind, owner.api_version)
         # An operator that is not in the table is assumed to be able to open its budget.
-        is_custom_kind = group not in _BUILT_IN_GROUPS and "." in group
+        is_custom_kind = "." in group
         may_open = row.opens_own_budget if row else is_custom_kind
         if may_open:
             return f"{owner.kind}.{group}"
@@ -83,9 +81,7 @@ def operator_kind_for_budget(
 
 def _ancestors(owners: Owners, pod: Pod) -> Iterator[OwnerReference]:
     """Yield the owners of a pod, of its workload, and of that workload's controller."""
-    workload = owners.of(pod)
-    items: tuple[KubeObject | None, ...] = (pod, workload, workload and owners.of(workload))
-    return (owner for item in filter(None, items) for owner in item.metadata.owner_references)
+    return (owner for item in (pod, *owners.chain(pod)) for owner in item.metadata.owner_references)
 
 
 def with_opened_budgets(snapshot: Snapshot, takes_over: Callable[[Pod], bool]) -> Snapshot:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from typing import Final, get_args
 from uuid import NAMESPACE_URL, uuid5
 
 from ..kubernetes.controllers import (
@@ -15,10 +16,14 @@ from ..kubernetes.controllers import (
 )
 from ..kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
 from ..kubernetes.pod import Pod, PodTemplateSpec
-from ..snapshot import Snapshot
-from .surplus import ordinal_of
+from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
+from ..snapshot import OBJECT_FIELDS, Snapshot
+from .surplus import ordinal_of, ordinals_of
 
 PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
+
+OWNER_MODELS: Final[Mapping[str, type[PodOwner]]] = {model.__name__: model for model in get_args(PodOwner)}
+"""The model of each of the `BUILT_IN_KINDS`."""
 
 
 def stable_uid(kind: str, namespace: str, name: str) -> str:
@@ -60,40 +65,110 @@ def owner_key(item: KubeObject) -> tuple[str, str]:
 
 def keeps_revision(item: StatefulSet, ordinal: int) -> bool:
     """Whether a pod is below its StatefulSet's partition, which counts from the first ordinal."""
-    start = item.spec.ordinals.start if item.spec.ordinals else 0
+    start = ordinals_of(item).start
     return start <= ordinal < start + item.spec.update_strategy.rolling_update.partition
 
 
-class Owners:
-    """The workloads of a snapshot."""
+def workloads_in(snapshot: Snapshot, kinds: Iterable[str] = BUILT_IN_KINDS) -> list[PodOwner]:
+    """Return a snapshot's workloads of some built-in kinds."""
+    return [item for kind in kinds for item in getattr(snapshot, OBJECT_FIELDS[OWNER_MODELS[kind]])]
 
-    def __init__(self, snapshot: Snapshot) -> None:
-        workloads: tuple[PodOwner, ...] = (
-            *snapshot.replica_sets,
-            *snapshot.stateful_sets,
-            *snapshot.replication_controllers,
-            *snapshot.jobs,
-            *snapshot.daemon_sets,
-            *snapshot.deployments,
+
+class Owners:
+    """Finds the workloads of pods, in a snapshot or among some objects; `kinds` has their rules."""
+
+    def __init__(self, source: Snapshot | Iterable[KubeObject] = ()) -> None:
+        objects = (
+            [*workloads_in(source), *source.custom_resources] if isinstance(source, Snapshot) else [*source]
         )
-        self._by_key = {(item.kind, item.key): item for item in workloads}
+        self.kinds = KindTable(objects)
+        self._by_key = {(item.kind, item.key): item for item in objects if isinstance(item, PodOwner)}
+
+    def record_change(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        """Follow the addition, update or deletion of a workload."""
+        if isinstance(new, PodOwner):
+            self._by_key[new.kind, new.key] = new
+        elif old is not None:
+            self._by_key.pop((old.kind, old.key), None)
 
     def of(self, item: KubeObject) -> PodOwner | None:
         """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
         reference = item.metadata.controller
-        owner = self._by_key.get(owner_key(item))
-        if reference and owner is None and reference.kind == "ReplicaSet":  # named DEPLOYMENT-HASH
-            suffix = "-" + item.metadata.labels.get("pod-template-hash", "")
-            if reference.name.endswith(suffix):
-                return self._by_key.get(
-                    ("Deployment", f"{item.namespace}/{reference.name.removesuffix(suffix)}")
-                )
-        if reference is None or owner is None:
+        if reference is None:
             return None
+        key = f"{item.namespace}/{reference.name}"
+        owner = self._by_key.get((reference.kind, key))
+        if owner is None:
+            return self._deployment_of(item, key) if reference.kind == "ReplicaSet" else None
         same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])
         # Hand-written input may lack either uid.
         uids_conflict = reference.uid and owner.metadata.uid and reference.uid != owner.metadata.uid
         return owner if same_group and not uids_conflict else None
+
+    def _deployment_of(self, pod: KubeObject, replica_set: str) -> PodOwner | None:
+        """Find the Deployment of a missing ReplicaSet. It must select a pod that lacks the hash label."""
+        if named := self.kinds.revision_owner(pod):
+            return self._by_key.get(named)
+        owner = self._by_key.get(("Deployment", replica_set.rpartition("-")[0]))
+        selector = owner.spec.selector if isinstance(owner, Deployment) else None
+        return owner if selector is None or selector.matches(pod.metadata.labels) else None
+
+    def chain(self, item: KubeObject) -> list[PodOwner]:
+        """Return the known workloads above an object, nearest first."""
+        chain: list[PodOwner] = []
+        owner = self.of(item)
+        while owner is not None and not any(owner is seen for seen in chain):
+            chain.append(owner)
+            owner = self.of(owner)
+        return chain
+
+    def top(self, item: KubeObject) -> PodOwner | None:
+        """Return the topmost known workload of an object, such as the Deployment of a pod's ReplicaSet."""
+        chain = self.chain(item)
+        return chain[-1] if chain else None
+
+    def scale_of(self, pod: Pod) -> tuple[str, int] | None:
+        """Return the workload whose replicas a PodDisruptionBudget expects for a pod, and their number."""
+        owner = self.top(pod)
+        if owner is None or isinstance(owner, Job | DaemonSet):
+            return None
+        return f"{owner.kind} {owner.key}", owner.spec.replicas
+
+    def workload_name(self, pod: Pod) -> str:
+        """Name the workload of which a pod is a replica, as `Kind namespace/name`; empty if it is none."""
+        if pod.metadata.controller is None or self.kinds.controller_row(pod).manages == "completions":
+            return ""
+        if membership := self.kinds.workload_unit_of(pod):
+            row, key, _unit = membership
+            if row.units:  # each replica is a group of pods
+                return f"{row.kind} {key}"
+        if isinstance(top := self.top(pod), Deployment):
+            return f"{top.kind} {top.key}"
+        return " ".join(self.kinds.revision_owner(pod) or owner_key(pod))
+
+    def leader_of(self, pod: Pod) -> str:
+        """Return the key of the pod that owns this one, directly or through a workload; empty if none."""
+        kind, key = owner_key(self.top(pod) or pod)
+        if kind == "Pod":
+            return key
+        membership = self.kinds.workload_unit_of(pod)
+        return owner_key(pod)[1] if membership and membership[0].leader_owns_workers else ""
+
+    def starts_in_order(self, pod: Pod) -> bool:
+        """Whether a pod is created only once those with lower ordinals are ready, which is the default."""
+        if isinstance(owner := self.of(pod), StatefulSet):
+            return owner.spec.pod_management_policy != "Parallel"
+        return self.kinds.controller_row(pod).manages == "ordinals"
+
+    def replaces_after_termination(self, pod: Pod) -> bool:
+        """Whether a pod's controller creates the next pod only once this one has ended."""
+        if isinstance(job := self.of(pod), Job):
+            return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
+        return self.kinds.controller_row(pod).replaces == "after-termination"
+
+    def holds_place(self, pod: Pod) -> bool:
+        """Whether a pod keeps its controller from creating another in its place."""
+        return not pod.is_terminal and (not pod.is_terminating or self.replaces_after_termination(pod))
 
     def is_below_partition(self, pod: Pod) -> bool:
         """Whether a StatefulSet recreates a pod from its old revision."""
@@ -107,3 +182,21 @@ class Owners:
         owner = self.of(pod)
         template = None if owner is None else owner.spec.template
         return template if template is not None and template.spec.containers else None
+
+
+def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
+    """Return a workload's pods that have not finished and are not terminating."""
+    owners = Owners(snapshot)
+    return [
+        pod
+        for pod in snapshot.pods
+        if pod.namespace == item.namespace
+        and not (pod.is_terminal or pod.is_terminating)
+        and any((owner.kind, owner.name) == (item.kind, item.name) for owner in owners.chain(pod))
+    ]
+
+
+def with_replicas(item: PodOwner, count: int) -> PodOwner:
+    """Return a workload of one of the `SCALABLE_KINDS` with another number of pods."""
+    field = BUILT_IN_KINDS[item.kind].pod_sets[0].count[0].removeprefix("spec.")
+    return item.model_copy(update={"spec": item.spec.model_copy(update={field: count})})

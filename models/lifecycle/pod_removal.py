@@ -17,7 +17,7 @@ from ..kubernetes.pod import PodStatus
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
 from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
-from .jobs import failing_jobs, starts_pods, waits_for_termination
+from .jobs import failing_jobs, starts_pods
 from .pod_factory import PodFactory
 from .unreplaced import finished_queue_workers, unready_predecessors
 
@@ -91,23 +91,17 @@ def not_replaced(
     return reasons
 
 
-def fate_of(pod: Pod, owners: Owners | None = None) -> Literal["again", "lost", "removed"]:
+def fate_of(pod: Pod, owners: Owners) -> Literal["again", "lost", "removed"]:
     """Return whether a removed pod is recreated (`again`), is `lost`, or needs no replacement (`removed`).
 
     A Job that is not among `owners` has the default `podReplacementPolicy`.
     """
-    already_replaced = pod.is_terminating and not _is_replaced_after_termination(pod, owners)
+    job = owners.of(pod)
+    awaited = owners.replaces_after_termination(pod) and (not isinstance(job, Job) or starts_pods(job))
+    already_replaced = pod.is_terminating and not awaited
     if pod.is_terminal or is_mirror(pod) or already_replaced:
         return "removed"
     return "lost" if pod.metadata.controller is None else "again"
-
-
-def _is_replaced_after_termination(pod: Pod, owners: Owners | None) -> bool:
-    """Whether a pod's controller creates the next pod only once this one has ended."""
-    if owners is not None and isinstance(job := owners.of(pod), Job):
-        return waits_for_termination(job) and starts_pods(job)
-    owner = pod.metadata.controller
-    return owner is not None and owner.kind == "StatefulSet"
 
 
 _DeletedPods = dict[tuple[str, str, str], bool]

@@ -1,6 +1,6 @@
 """Pods whose eviction makes their controller delete other pods too.
 
-Sources: LeaderWorkerSet's restartPolicy; volcano pkg/controllers/job (applyPolicies, state/running.go).
+Sources: lws pkg/controllers/pod_controller.go; volcano pkg/controllers/job (applyPolicies).
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..kubernetes import volcano
 from ..kubernetes.workload_units import workload_units
+from .owners import Owners
 
 if TYPE_CHECKING:
     from ..kubernetes.pod import Pod
@@ -39,6 +40,13 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
         pod for pod in snapshot.pods if pod.spec.node_name and not (pod.is_terminal or pod.is_terminating)
     ]
     restarts = Restarts({}, set())
+    owners = Owners(snapshot)
+    dependants: dict[str, list[str]] = defaultdict(list)
+    for pod in running:
+        dependants[owners.leader_of(pod)].append(pod.key)
+    for pod in running:
+        if pod.key in dependants:  # the garbage collector deletes them with it
+            restarts.restarted_with[pod.key] = tuple(dict.fromkeys((pod.key, *dependants[pod.key])))
     for unit in workload_units(running, snapshot.custom_resources):
         # A JobSet restarts only after one of its Jobs has failed, which no plan allows.
         if unit.restarts_together and not any(_owner(pod)[0] == "Job" for pod in unit.pods):

@@ -10,14 +10,15 @@ from typing import TYPE_CHECKING, Final
 from ..kubernetes.annotations import REVISION, VPA_UPDATES
 from ..kubernetes.controllers import ReplicaSet
 from ..kubernetes.label_selectors import int64
+from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from .daemons import is_daemon
 from .owners import owner_key
-from .rollouts import TEMPLATE_HASH
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..kubernetes.meta import KubeObject
     from ..kubernetes.pod import Container, Pod, PodTemplateSpec
     from .owners import Owners
 
@@ -29,16 +30,20 @@ def revision_of(pod: Pod) -> tuple[str, str]:
     return owner_key(pod)[1], pod.metadata.labels.get(_REVISION_HASH, "")
 
 
+def revision_number(item: KubeObject | None) -> int:
+    """Return the revision of a Deployment that a ReplicaSet stands for; 0 for any other object."""
+    return int64(item.metadata.annotations.get(REVISION, "")) or 0 if isinstance(item, ReplicaSet) else 0
+
+
 def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Pod]) -> list[Pod]:
     """Return the pods of the newest revision that matches a template in the fields that are read."""
 
     def recency(pod: Pod) -> tuple[int, bool, float, int]:
         """Return a sort key that is largest for a pod of the newest revision."""
         owner, created = owners.of(pod), pod.metadata.creation_timestamp
-        revision = owner.metadata.annotations.get(REVISION, "") if isinstance(owner, ReplicaSet) else ""
         seconds = created.timestamp() if created else 0.0
         is_updatable = not owners.is_below_partition(pod)  # a StatefulSet keeps those below its partition
-        return int64(revision) or 0, is_updatable, seconds, ordinal_of(pod)
+        return revision_number(owner), is_updatable, seconds, ordinal_of(pod)
 
     def matches(pod: Pod) -> bool:
         owner = owners.of(pod)

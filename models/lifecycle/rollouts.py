@@ -6,17 +6,15 @@ Sources: kubernetes pkg/controller/deployment/util (ResolveFenceposts), pkg/cont
 from __future__ import annotations
 
 from hashlib import sha256
-from typing import Final
 
 from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..kubernetes.pod import Pod, PodTemplateSpec
+from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from ..snapshot import Snapshot
 from .owners import keeps_revision, owned_by
 from .surplus import ordinal_of
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
-
-TEMPLATE_HASH: Final = "pod-template-hash"
 
 
 def rolling_workloads(snapshot: Snapshot) -> tuple[RollingWorkload, ...]:

@@ -4,11 +4,12 @@ Source: kubernetes pkg/controller/controller_utils.go (ActivePods, ActivePodsWit
 pkg/controller/statefulset/stateful_set_control.go (updateStatefulSet).
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from ..kubernetes.annotations import DELETION_COST
 from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.label_selectors import int64
+from ..kubernetes.meta import KubeObject
 from ..kubernetes.pod import Pod
 
 
@@ -51,3 +52,18 @@ def condemned_pods(item: StatefulSet, pods: Iterable[Pod]) -> list[Pod]:
     ordinals = ordinals_of(item)
     condemned = [pod for pod in pods if ordinal_of(pod) >= 0 and ordinal_of(pod) not in ordinals]
     return sorted(condemned, key=ordinal_of, reverse=True)
+
+
+def surplus_pods(item: KubeObject, active: Sequence[Pod], desired: int) -> list[Pod]:
+    """Return the pods that a workload deletes to have the desired number, in that order."""
+    if isinstance(item, StatefulSet):
+        return condemned_pods(item, active)
+    return sorted(active, key=deletion_rank)[: len(active) - desired] if len(active) > desired else []
+
+
+def ordinal_labels(item: StatefulSet, ordinal: int) -> dict[str, str]:
+    """Return the labels that a StatefulSet adds to one of its pods."""
+    return {
+        "apps.kubernetes.io/pod-index": str(ordinal),
+        "statefulset.kubernetes.io/pod-name": f"{item.name}-{ordinal}",
+    }

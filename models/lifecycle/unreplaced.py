@@ -9,7 +9,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ..kubernetes.budgets import is_healthy
-from ..kubernetes.controllers import Job, StatefulSet
+from ..kubernetes.controllers import Job
 from .owners import owner_key
 from .surplus import ordinal_of
 
@@ -40,8 +40,7 @@ def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
     members: dict[str, list[Pod]] = defaultdict(list)
     if snapshot.stateful_sets:
         for pod in snapshot.pods:
-            owner = owners.of(pod)
-            ordered = isinstance(owner, StatefulSet) and owner.spec.pod_management_policy != "Parallel"
+            ordered = owners.of(pod) is not None and owners.starts_in_order(pod)
             if ordered and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):
                 members[owner_key(pod)[1]].append(pod)
     predecessors: dict[str, str] = {}

@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, TypeVar
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
-from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.operator_budgets import budget_opening_controller
+from ...models.lifecycle.owners import Owners
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
@@ -153,15 +153,13 @@ def _pods_stopping_with(move_cluster: MoveCluster, node_names: Iterable[str]) ->
 def _describe_pods(move_cluster: MoveCluster, indices: Iterable[int]) -> Iterator[InvolvedPod]:
     """Describe each of the given pods for the script."""
     cluster = move_cluster.cluster
-    parallel = {s.key for s in cluster.snapshot.stateful_sets if s.spec.pod_management_policy == "Parallel"}
-    kinds = KindTable(cluster.snapshot.custom_resources)
+    owners = Owners(cluster.snapshot)
     # The pods whose whole group restarts if one member is evicted.
     restarts = move_cluster.rules.allowances.restarted_with
     for i in indices:
         pod = cluster.pods[i].pod
         owner = pod.metadata.controller
         suffix = pod.name.rpartition("-")[2]
-        ordered = owner and owner.kind == "StatefulSet" and f"{pod.namespace}/{owner.name}" not in parallel
         yield InvolvedPod(
             pod=pod.key,
             uid=pod.metadata.uid,
@@ -170,11 +168,11 @@ def _describe_pods(move_cluster: MoveCluster, indices: Iterable[int]) -> Iterato
             replacement=cluster.pods[move_cluster.replacement_by_pod[i]].key
             if i in move_cluster.replacement_by_pod
             else "",
-            ordinal=int(suffix) if ordered and suffix.isdecimal() else None,
+            ordinal=int(suffix) if owners.starts_in_order(pod) and suffix.isdecimal() else None,
             grouped=bool(pod.spec.scheduling_group or pod.spec.workload_ref) or i in restarts,
             devices=bool(pod.spec.resource_claims or pod.status.extended_resource_claim_status),
             blocked=any(not budget.allowed for budget in budgets_covering(cluster, i))
-            or bool(budget_opening_controller(kinds, pod)),
+            or bool(budget_opening_controller(owners.kinds, pod)),
             needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
             restarts=i in restarts,
             requests=_requests(cluster, move_cluster.replacement_by_pod.get(i, i)),

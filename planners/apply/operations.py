@@ -33,6 +33,7 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
+from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, UNKNOWN_KIND
 from .deferred import deferral
 from .ordering import in_creation_order, one_at_a_time, pods_by_step_name, workload_of
 
@@ -90,8 +91,7 @@ def can_recreate_with_gate(pod: InvolvedPod) -> bool:
 
     That excludes the pods of a Job, which would count the deletion as a failure.
     """
-    kind = pod.owner.partition("/")[0]
-    return not pod.node and kind in ("ReplicaSet", "StatefulSet", "ReplicationController")
+    return not pod.node and BUILT_IN_KINDS.get(pod.owner.partition("/")[0], UNKNOWN_KIND).has_replicas
 
 
 def gated_workloads(moves: Moves) -> list[str]:

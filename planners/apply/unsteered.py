@@ -56,6 +56,7 @@ def describe_deviation(
         Whether pods have to land on their planned nodes; otherwise any node will do.
     """
     cluster = move_cluster.cluster
+    owners = Owners(cluster.snapshot)
     changes, state = changes_of(move_cluster, steps), State.initial(cluster)
     schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
     # The pods to schedule, as an ordered set: at first those that are pending already.
@@ -87,9 +88,7 @@ def describe_deviation(
                     # If a replacement moves again, the next replacement reuses its index, and so can be
                     # scheduled only after the `Leave`.
                     reuses_index = replacement == pod
-                    # A StatefulSet creates the replacement only once the old pod is gone.
-                    owner = cluster.pods[pod].pod.metadata.controller
-                    if not reuses_index and owner and owner.kind != "StatefulSet":
+                    if not reuses_index and not owners.replaces_after_termination(cluster.pods[pod].pod):
                         schedule([replacement])  # moment 1
                 case Leave(pod):
                     state.remove(pod)

@@ -20,12 +20,11 @@ from ...framework.cycle.cycle import apply, schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.state import State
-from ...instances.what_if.workloads import active_pods
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.daemons import target_node
-from ...models.lifecycle.owners import Owners, renamed_pod
+from ...models.lifecycle.owners import Owners, active_pods, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.rollouts import (

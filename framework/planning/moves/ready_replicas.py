@@ -13,46 +13,23 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ....models.kubernetes.budgets import is_healthy
-from ....models.kubernetes.workload_kinds import KindTable
+from ....models.lifecycle.owners import Owners
 from ...rules.eviction_budgets import budgets_covering
 from ...state.moves import Bind, Mark
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from ....models.kubernetes.pod import Pod
     from ...index.cluster import Cluster
     from ...state.state import State
 
 T = TypeVar("T")
 
-_KINDS: Final = KindTable()
-
-# Kinds with a ReplicaSet per revision, and the pod label that ends its name. Rollout is Argo's.
-_REVISION_LABELS: Final = {"Deployment": "pod-template-hash", "Rollout": "rollouts-pod-template-hash"}
-
 # Workloads that are tried one by one if no order keeps all of them ready.
 _MAX_RETRIES: Final = 8
 
 
-def workload_name(pod: Pod) -> str:
-    """Name a pod's workload as `Kind namespace/name`; empty for a Job's pod or one without a controller."""
-    owner = pod.metadata.controller
-    if owner is None or owner.kind == "Job":
-        return ""
-    if operator_workload := _KINDS.workload_unit_of(pod):  # such as a LeaderWorkerSet
-        kind_spec, workload_key, _replica_number = operator_workload
-        if kind_spec.units:  # the kind has replicas, each of which is a group of pods
-            return f"{kind_spec.kind} {workload_key}"
-    # Any other pod belongs to its controller, or to the Deployment or Rollout that owns its ReplicaSet.
-    if owner.kind == "ReplicaSet":
-        for kind, label in _REVISION_LABELS.items():
-            if owner.name.endswith(suffix := "-" + pod.metadata.labels.get(label, "")):
-                return f"{kind} {pod.namespace}/{owner.name.removesuffix(suffix)}"
-    return f"{owner.kind} {pod.namespace}/{owner.name}"
-
-
-def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> list[str]:
+def _protected_by_budget(cluster: Cluster, owners: Owners, ready: Mapping[str, list[int]]) -> list[str]:
     """Return the workloads whose ready pods have a budget that requires a healthy pod.
 
     Budgets that also cover other workloads do not count.
@@ -61,7 +38,7 @@ def _protected_by_budget(cluster: Cluster, ready: Mapping[str, list[int]]) -> li
     if ready:
         for i in cluster.bound:
             for budget in budgets_covering(cluster, i):
-                covered[budget.index].add(workload_name(cluster.pods[i].pod))
+                covered[budget.index].add(owners.workload_name(cluster.pods[i].pod))
 
     def has_own_budget(i: int) -> bool:
         return any(
@@ -90,10 +67,11 @@ class ReadyReplicas:
     def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
         ready: dict[str, list[int]] = defaultdict(list)
         unready: dict[str, list[int]] = defaultdict(list)
+        owners = Owners(cluster.snapshot)
         running = cluster.bound if replacement else ()
         for i in running:
             info = cluster.pods[i]
-            workload = workload_name(info.pod)
+            workload = owners.workload_name(info.pod)
             if workload and not info.terminating:
                 # No budget is involved here, so no pod counts as already granted an eviction (`disrupted`).
                 healthy = is_healthy(info.pod, disrupted={}, now=cluster.snapshot.now)
@@ -103,7 +81,7 @@ class ReadyReplicas:
             if any(i in replacement for i in (*pods, *ready.get(workload, ()))):
                 self.unready += pods
         partly_ready = {workload: ready[workload] for workload in unready if workload in ready}
-        for workload in _protected_by_budget(cluster, partly_ready):
+        for workload in _protected_by_budget(cluster, owners, partly_ready):
             del ready[workload]  # the exception above: its budget prevents an outage
         # Only a workload whose ready pods are all movable can have an outage. Its *members* are these pods
         # and their replacements.

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod, Patch
 from ....models.kubernetes.controllers import Deployment
+from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from .change_sets import difference
 from .templates import owner_of, patch_for_template, without_derived_terms
 
@@ -197,7 +198,9 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
     stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
     controller = pod.metadata.controller  # a reference, whose object need not be in the input
     owner = owner_of(snapshot, pod)  # the topmost workload that is in the input, with its pod template
-    has_mutable_template = owner is not None and owner.workload.kind != "Job"
+    has_mutable_template = (
+        owner is not None and BUILT_IN_KINDS[owner.workload.kind].template_edit != "rejected"
+    )
     only_adds_tolerations = patch.keys() == {"tolerations"} and not requests
     if only_adds_tolerations and not has_mutable_template:  # the API allows this on an existing pod
         if controller:
@@ -242,7 +245,7 @@ def _workload_lines(
     target = _object(workload)
     if parent := workload.metadata.controller:
         yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
-    if workload.kind == "Job":
+    if BUILT_IN_KINDS[workload.kind].template_edit == "rejected":
         template = {"metadata": {"labels": _JOB_LABELS}, "spec": patch}
         spec = {"selector": None, "manualSelector": None, "template": template}
         yield f"# the template of a Job is immutable: this restarts {workload.name} from the beginning"

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ....models.lifecycle.owners import Owners
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -24,23 +26,8 @@ class Owner(NamedTuple):
 
 def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
     """Return the pod's topmost workload in the input, such as the Deployment of its ReplicaSet."""
-    workloads: dict[str, tuple[Any, ...]] = {
-        "ReplicaSet": snapshot.replica_sets,
-        "ReplicationController": snapshot.replication_controllers,
-        "Deployment": snapshot.deployments,
-        "StatefulSet": snapshot.stateful_sets,
-        "DaemonSet": snapshot.daemon_sets,
-        "Job": snapshot.jobs,
-    }
-    owner, reference = None, pod.metadata.controller
-    while reference is not None:
-        key = f"{pod.namespace}/{reference.name}"
-        # `pop` uses each kind only once, so that a cycle of references ends the loop.
-        parent = next((item for item in workloads.pop(reference.kind, ()) if item.key == key), None)
-        if parent is None or parent.spec.template is None:
-            break
-        owner, reference = Owner(parent, parent.spec.template.spec), parent.metadata.controller
-    return owner
+    top = Owners(snapshot).top(pod)
+    return Owner(top, top.spec.template.spec) if top and top.spec.template else None
 
 
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:

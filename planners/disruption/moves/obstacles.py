@@ -19,7 +19,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
-from ....models.kubernetes.budgets import Scales, fill_status
+from ....models.kubernetes.budgets import fill_status
 from ....models.kubernetes.label_index import LabelIndex
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
@@ -239,12 +239,7 @@ class BudgetRemedies:
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
         self._index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in snapshot.pods])
-        self._scales = Scales(
-            deployments=snapshot.deployments,
-            replica_sets=snapshot.replica_sets,
-            stateful_sets=snapshot.stateful_sets,
-            replication_controllers=snapshot.replication_controllers,
-        )
+        self._scales = Owners(snapshot)
 
     def of(self, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
         """Return single changes after which a budget allows one disruption, if any exist.

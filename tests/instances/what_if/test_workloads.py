@@ -107,7 +107,7 @@ def test_scaling_up_and_back_reports_no_missing_pod_as_new():
     "scale, replicas, message",
     [
         ("deploy/wbe", 1, "there is no Deployment wbe in the input"),
-        ("pod/old", 1, "'pod/old' must be a Deployment or ReplicaSet or StatefulSet or Job"),
+        ("pod/old", 1, "'pod/old' must be a Deployment or ReplicaSet or StatefulSet or"),
         ("rs/web-1", 1, "ReplicaSet shop/web-1 is managed by Deployment shop/web; scale that instead"),
         ("deploy/web", 10**6, "cannot scale to 1000000 replicas"),
         ("web", 1, "'web' is not an object reference"),

@@ -1,13 +1,15 @@
 """A PodDisruptionBudget without a status gets the one that the disruption controller would compute."""
 
 from datetime import UTC, datetime
+from itertools import chain
 
 import pytest
 
-from kubestow.models.kubernetes.budgets import Scales, fill_status
+from kubestow.models.kubernetes.budgets import fill_status
 from kubestow.models.kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
+from kubestow.models.lifecycle.owners import Owners
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 READY = {"type": "Ready", "status": "True"}
@@ -45,7 +47,7 @@ def budget(*, status=None, selector=None, **spec):
 
 
 def computed_status(item, items, **controllers):
-    (with_status,) = fill_status([item], items, Scales(**controllers), NOW)
+    (with_status,) = fill_status([item], items, Owners(chain(*controllers.values())), NOW)
     return with_status.status
 
 
@@ -163,6 +165,6 @@ def test_disrupted_pod_is_unavailable_for_two_minutes():
 def test_existing_status_is_kept():
     reported = budget(minAvailable=1, status={"disruptionsAllowed": 7})
     computed = budget(minAvailable=1)
-    first, second = fill_status([reported, computed], pods(2), Scales(), NOW)
+    first, second = fill_status([reported, computed], pods(2), Owners(), NOW)
     assert first is reported
     assert second.status.disruptions_allowed == 1
