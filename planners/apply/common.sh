@@ -21,7 +21,7 @@ send() {
   shift
   until {
     error=$({
-      output=$(printf '%s' "$payload" | $KUBECTL "$@" ${context:+"--context=$context"}) &&
+      output=$(printf '%s' "$payload" | KUBERC=off $KUBECTL "$@" ${context:+"--context=$context"}) &&
         { [ -z "$output" ] || printf '%s\n' "$output" >&3; }
     } 2>&1)
   } 3>&1; do

@@ -5,7 +5,7 @@
 #                           gate kubestow/steering, the taint kubestow/hold, the label kubestow/lock, and the
 #                           cordons of nodes labelled kubestow/temporary-cordon. Evictions are not undone.
 #
-#   KUBECTL          the command, such as 'kubectl --context test'
+#   KUBECTL          the command, such as 'kubectl --context test'; it runs with KUBERC=off, so no kuberc applies
 #   WAIT_SECONDS     timeout of each wait (600)
 #   RETRY_SECONDS    how long requests are repeated while the API server is unavailable (120)
 #   POLL_SECONDS     polling interval (1)
