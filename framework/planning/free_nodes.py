@@ -3,10 +3,9 @@
 A node is **free** if it has only DaemonSet, mirror and terminating pods. Other unmovable pods
 (`framework.rules.movable`) keep their node in use.
 
-The lower bound empties nodes in order of pod count, if all their pods are movable and the budgets and Jobs
-allow all evictions so far. Each replacement goes to the first non-free node that passes its filters. A node
-that receives a pod is not emptied, so no pod moves twice. Nodes with pod group members, ResourceClaims,
-ephemeral or shared ReadWriteOnce volumes, or resizing pods are skipped, because first fit cannot handle them.
+The lower bound empties nodes in order of pod count, with the batch mover of `rebalance`. Each replacement
+goes to the first non-free node that passes its filters. A node that receives a pod is not emptied, so no pod
+moves twice.
 
 The upper bound requires the remaining nodes to hold the total requests of all movable pods, or of their
 replacements where these are smaller. Pods whose usage on another node is unknown count only by number.
@@ -14,29 +13,26 @@ replacements where these are smaller. Pods whose usage on another node is unknow
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.lifecycle.replacements import with_replacements
 from ...models.moves import MoveOptions
 from ..build import build_cluster
-from ..rules.eviction_budgets import budgets_charged_for
 from ..rules.movable import movable, replacement_requests
 from ..rules.protection import protected_nodes
-from ..rules.shared_volumes import volume_sharers
-from ..state.moves import Bind, Leave, Mark, Move
+from ..state.moves import Bind, Move
 from ..state.state import State
-from .moves.allowances import Allowances
-from .packing import pack
+from .moves.batches import move_all
+from .moves.moving import move_cluster_from
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
     from ...models.snapshot import Snapshot
     from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
+    from .moves.rules import MoveRules
 
 MAX_MOVES: Final = 2000
 """The maximum number of pods to try, starting with the nodes that have the fewest."""
@@ -82,17 +78,10 @@ def free_nodes(snapshot: Snapshot, max_pods: int = MAX_MOVES) -> FreeNodes:
         if n_pods > max_pods:
             break
         candidates.append(node)
-    # Build a second cluster that also has a pending replacement for each pod of the candidate nodes.
-    keys = [movable_pods.cluster.pods[i].key for node in candidates for i in movable_pods.by_node[node]]
-    replacements = with_replacements(snapshot, keys)
-    cluster = build_cluster(replacements.snapshot)
-    replacement_of = {
-        cluster.pod_index[old]: cluster.pod_index[new] for old, new in replacements.replacement.items()
-    }
-    names = [movable_pods.cluster.node_names[node] for node in candidates]
-    emptier = _NodeEmptier(_MovablePods(cluster), replacement_of)
-    emptied, moves = emptier.run([cluster.node_index[name] for name in names])
-    return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.upper_bound(), moves, cluster)
+    names = {movable_pods.cluster.node_names[node] for node in candidates}
+    rules = move_cluster_from(movable_pods.cluster, MoveOptions(), lambda pod, node: node in names).rules
+    emptied, moves = _empty_by_first_fit(rules, movable_pods, candidates)
+    return FreeNodes(int(movable_pods.free.sum()), emptied, movable_pods.upper_bound(), moves, rules.cluster)
 
 
 class _MovablePods:
@@ -113,7 +102,7 @@ class _MovablePods:
         self.pinned: Bools = np.zeros(cluster.n_nodes, dtype=bool)
         # The usage of each node's immovable pods: a row per resource, and a last row for their number.
         self._immovable: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=cluster.dtype)
-        movability = movable(cluster, MoveOptions())
+        movability = movable(cluster, MoveOptions(), whole_groups=True)
         blocking = movability.blocking()
         for i in cluster.bound:
             info = cluster.pods[i]
@@ -131,13 +120,7 @@ class _MovablePods:
 
     def candidates(self) -> list[int]:
         """Return the nodes that might be emptied, those with the fewest pods first."""
-        cluster = self.cluster
-        sharers = {i for pods in volume_sharers(cluster) for i in pods}
-        nodes = [
-            node
-            for node, pods in self.by_node.items()
-            if not self.pinned[node] and all(_has_known_usage(cluster, i) and i not in sharers for i in pods)
-        ]
+        nodes = (node for node in self.by_node if not self.pinned[node])
         return sorted(nodes, key=lambda node: (len(self.by_node[node]), node))
 
     def upper_bound(self) -> int:
@@ -197,85 +180,32 @@ def _has_known_usage(cluster: Cluster, i: int) -> bool:
     )
 
 
-class _NodeEmptier:
-    """Empties nodes by placing the replacements of their pods elsewhere.
+def _empty_by_first_fit(
+    rules: MoveRules, movable_pods: _MovablePods, nodes: Sequence[int]
+) -> tuple[int, tuple[Move, ...]]:
+    """Empty as many of the nodes as first fit does; return their number and the moves."""
+    cluster = rules.cluster
+    # Targets are tried by rank: first the nodes that cannot be emptied, then those to be emptied last.
+    rank_of_candidate = {node: -k for k, node in enumerate(movable_pods.candidates())}
+    rank = np.array([rank_of_candidate.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
 
-    Parameters
-    ----------
-    replacements : mapping
-        The replacement of each pod.
-    """
-
-    def __init__(self, movable: _MovablePods, replacements: Mapping[int, int]) -> None:
-        cluster = movable.cluster
-        self._replacements = replacements
-        self._cluster = cluster
-        self._movable = movable
-        self._state = State.initial(cluster, nominations=True)
-        self._targets: Bools = ~movable.free  # the nodes that may receive pods
-        self._receivers: set[int] = set()  # the nodes that have received one
-        self._job_of = Allowances(cluster, replacements).job_of
-        self._evictions: Counter[int | str] = Counter()  # by the index of a budget, or the key of a Job
-        # Targets are tried by rank: first the nodes that cannot be emptied, then those to be emptied last.
-        rank_of_candidate = {node: -k for k, node in enumerate(movable.candidates())}
-        self._rank = np.array([rank_of_candidate.get(n, -cluster.n_nodes) for n in range(cluster.n_nodes)])
-
-    def run(self, nodes: Sequence[int]) -> tuple[int, tuple[Move, ...]]:
-        """Empty as many of the nodes as first fit does; return their number and the moves."""
-        emptied = 0
-        moves: list[Move] = []
-        for node in nodes:
-            if node in self._receivers:
-                continue
-            node_moves = self._try_to_empty(node)
-            if node_moves is not None:
-                emptied += 1
-                moves += node_moves
-        return emptied, tuple(moves)
-
-    def _try_to_empty(self, node: int) -> list[Move] | None:
-        """Empty a node, or leave everything as it was and return None."""
-        pods = self._movable.by_node[node]
-        evictions = self._evictions_after(pods)
-        if evictions is None:
-            return None
-        state, cluster = self._state.copy(), self._cluster
-        moves: list[Move] = []
-        targets = self._targets.copy()
-        targets[node] = False
-        for i in pods:
-            state.mark_terminating(i)
-            state.remove(i)
-            moves += (Mark(i), Leave(i))
-        largest_first = sorted(pods, key=lambda i: (*(-amount for amount in cluster.usage[i].tolist()), i))
-        for replacement, target in pack(
-            state, (self._replacements[i] for i in largest_first), self._first_fit, targets
-        ):
-            if target < 0:
-                return None
-            moves.append(Bind(replacement, target))
-        self._state = state
-        self._targets = targets
-        self._evictions = evictions
-        self._receivers.update(move.node for move in moves if isinstance(move, Bind))
-        return moves
-
-    def _first_fit(self, state: State, replacement: int, nodes: Ints) -> int:
+    def first_fit(state: State, replacement: int, feasible: Ints) -> int:
         """Choose the best-ranked node with enough capacity, even if the pod's profile does not check that."""
-        cluster, demand = self._cluster, self._cluster.usage[replacement][:, None]
-        free = cluster.allocatable - state.requested
+        demand, free = cluster.usage[replacement][:, None], cluster.allocatable - state.requested
         fits = ((demand <= free) | (demand == 0)).all(axis=0) & (state.pod_count < cluster.allowed_pods)
-        nodes = nodes[fits[nodes]]
-        return int(nodes[self._rank[nodes].argmin()]) if len(nodes) else -1
+        feasible = feasible[fits[feasible]]
+        return int(feasible[rank[feasible].argmin()]) if len(feasible) else -1
 
-    def _evictions_after(self, pods: Sequence[int]) -> Counter[int | str] | None:
-        """Return the counts of evictions after evicting these pods; None if a budget or a Job forbids it."""
-        evictions = self._evictions.copy()
-        for i in pods:
-            limits: dict[int | str, int] = {b.index: b.allowed for b in budgets_charged_for(self._cluster, i)}
-            if (retry_limit := self._job_of.get(i)) is not None:
-                limits[retry_limit.job] = retry_limit.retries
-            evictions.update(limits.keys())
-            if any(evictions[key] > limit for key, limit in limits.items()):
-                return None
-        return evictions
+    state, in_use = State.initial(cluster), ~movable_pods.free
+    moves: list[Move] = []
+    receivers: set[int] = set()
+    for node in nodes:
+        pods = sorted(movable_pods.by_node[node], key=lambda i: ((-cluster.usage[i]).tolist(), i))
+        if node in receivers or not rules.replacement_by_pod.keys() >= set(pods):
+            continue
+        in_use[node] = False
+        state, steps = move_all(rules, state, pods, in_use, first_fit)
+        in_use[node] = steps is None
+        moves += steps or ()
+        receivers.update(step.node for step in steps or () if isinstance(step, Bind))
+    return int((~in_use & ~movable_pods.free).sum()), tuple(moves)

@@ -99,7 +99,7 @@ _ACTIONS: Final[dict[str, Callable[[Section], Change]]] = {
     "remove": lambda section: changes.RemoveNode(section.text("remove")),
     "cordon": lambda section: changes.CordonNode(section.text("cordon")),
     "uncordon": lambda section: changes.CordonNode(section.text("uncordon"), on=False),
-    "delete": lambda section: changes.DeletePod(section.text("delete")),
+    "delete": lambda section: changes.DeletePod(section.text("delete"), section.flag("evict")),
     "zoneDown": lambda section: changes.ZoneDown(section.text("zoneDown"), section.text("key", ZONE)),
     "outage": lambda section: changes.Outage(section.text("outage"), section.text("key", ZONE)),
     "scale": lambda section: changes.ScaleWorkload(section.text("scale"), section.integer("replicas")),

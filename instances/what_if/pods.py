@@ -26,11 +26,15 @@ if TYPE_CHECKING:
 def delete(changed: ChangedCluster, change: DeletePod) -> ChangedCluster:
     """Delete a pod; it is recreated if it has a controller."""
     pod: Pod = find(changed.snapshot, change.pod, ("Pod",))
-    return delete_and_recreate_pods(changed, [pod])
+    return delete_and_recreate_pods(changed, [pod], disruption=change.evict or pod.is_terminating)
 
 
 def delete_and_recreate_pods(
-    changed: ChangedCluster, pods: Collection[Pod], failed_nodes: Collection[str] = ()
+    changed: ChangedCluster,
+    pods: Collection[Pod],
+    failed_nodes: Collection[str] = (),
+    *,
+    disruption: bool = True,
 ) -> ChangedCluster:
     """Delete pods, and those that restart with them; their controllers replace those that they can."""
     before = changed.snapshot
@@ -41,7 +45,9 @@ def delete_and_recreate_pods(
     } - keys
     pods = [*pods, *(pod for pod in before.pods if pod.key in restarted)]
     fates = {pod.key: "removed" if failed_nodes and is_daemon(pod) else fate_of(pod, owners) for pod in pods}
-    reasons = not_replaced(before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes)
+    reasons = not_replaced(
+        before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes, disruption=disruption
+    )
     reasons.update(dict.fromkeys(sorted(keys & restarts.ends_job), "its Job fails"))
     fates.update(dict.fromkeys(reasons, "lost"))
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}

@@ -125,13 +125,14 @@ class UseProfile:
 
 @dataclass(frozen=True, slots=True)
 class DeletePod:
-    """Delete a pod without a grace period."""
+    """Delete a pod without a grace period. With `evict`, its Job sees a disruption, as after an eviction."""
 
     pod: str
+    evict: bool = False
 
     def document(self) -> dict[str, Any]:
         """Return the change in the file format."""
-        return {"delete": self.pod}
+        return {"delete": self.pod, **({"evict": True} if self.evict else {})}
 
 
 Change = (

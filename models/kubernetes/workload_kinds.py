@@ -188,7 +188,13 @@ BUILT_IN_KINDS: Final = {
             template_edit="rolls-out",
         ),
         WorkloadKindSpec(group="v1", kind="ReplicationController", pod_sets=_REPLICAS, manages="replicas"),
-        WorkloadKindSpec(group="apps", kind="DaemonSet", manages="nodes", template_edit="rolls-out"),
+        WorkloadKindSpec(
+            group="apps",
+            kind="DaemonSet",
+            manages="nodes",
+            replaces="after-termination",
+            template_edit="rolls-out",
+        ),
         WorkloadKindSpec(
             group="batch",
             kind="Job",

@@ -22,10 +22,14 @@ _KILLED: Final = (137, 143)  # exit codes after SIGKILL and SIGTERM
 _END_CONDITIONS: Final = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")
 
 
-def retries_left(job: Job, pod: Pod) -> int | None:
-    """Return how many more evictions a Job tolerates, None for any; 0 if evicting `pod` fails it."""
+def retries_left(job: Job, pod: Pod, *, disruption: bool = True) -> int | None:
+    """Return how many more evictions a Job tolerates, None for any; 0 if evicting `pod` fails it.
+
+    Without `disruption`, they are plain deletions, which do not set the condition DisruptionTarget.
+    """
     spec = job.spec
     rules = spec.pod_failure_policy.rules if spec.pod_failure_policy else ()
+    rules = tuple(rule for rule in rules if disruption or rule.on_exit_codes)
     action = next((rule.action for rule in rules if _matches_eviction(rule)), "Count")
     if action != "Count":
         return None if action == "Ignore" else 0
@@ -39,13 +43,13 @@ def retries_left(job: Job, pod: Pod) -> int | None:
     return max(limit - job.status.failed, 0)
 
 
-def failing_jobs(owners: Owners, evicted: Iterable[Pod]) -> set[str]:
+def failing_jobs(owners: Owners, evicted: Iterable[Pod], *, disruption: bool = True) -> set[str]:
     """Return the keys of the evicted pods whose Job does not survive these evictions."""
     job_pods = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
     evictions = Counter(job.key for job, _ in job_pods)
     failing = set()
     for job, pod in job_pods:
-        retries = retries_left(job, pod)
+        retries = retries_left(job, pod, disruption=disruption)
         if retries is not None and evictions[job.key] > retries:
             failing.add(pod.key)
     return failing

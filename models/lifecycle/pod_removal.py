@@ -71,11 +71,13 @@ def _replacement(factory: PodFactory, old: Pod) -> Pod:
 
 
 def not_replaced(
-    snapshot: Snapshot, pods: Collection[Pod], lost_nodes: Collection[str] = ()
+    snapshot: Snapshot, pods: Collection[Pod], lost_nodes: Collection[str] = (), *, disruption: bool = True
 ) -> dict[str, str]:
     """Return why some deleted pods get no working replacement although they have a controller."""
     factory = PodFactory(snapshot)
-    reasons = dict.fromkeys(sorted(failing_jobs(factory.owners, pods)), "its Job fails")
+    reasons = dict.fromkeys(
+        sorted(failing_jobs(factory.owners, pods, disruption=disruption)), "its Job fails"
+    )
     workers = finished_queue_workers(snapshot, factory.owners)
     predecessors = unready_predecessors(snapshot, factory.owners)
     deleted = {pod.key for pod in pods}

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ...framework.index.cluster import Cluster
-    from ..disruption.moves.moving import MoveCluster
+    from ...framework.planning.moves.moving import MoveCluster
 
 _SHARED_MODES = frozenset(("ReadWriteMany", "ReadOnlyMany"))
 

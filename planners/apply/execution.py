@@ -35,9 +35,9 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ...framework.index.cluster import Cluster
+    from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
-    from ..disruption.moves.moving import MoveCluster
 
 MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 

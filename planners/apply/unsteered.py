@@ -31,9 +31,9 @@ from ..disruption.moves.replay import changes_of
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
+    from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...solver.plans.outcome import SolvedRound
-    from ..disruption.moves.moving import MoveCluster
 
 
 def describe_deviation(

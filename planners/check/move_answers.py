@@ -9,6 +9,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
+from ...framework.planning.moves.moving import move_cluster_from
 from ...instances.what_if.apply import apply_changes
 from ...instances.what_if.file import read_changes
 from ...models.eviction_limits import EvictionLimits
@@ -18,14 +19,13 @@ from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
 from ...simulation.node_pods import NewNodePodFactory
-from ..disruption.moves.moving import move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
+    from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
-    from ..disruption.moves.moving import MoveCluster
 
 
 def move_answer(document: Mapping[str, Any]) -> Drain | Rebalance | Consolidation | None:

@@ -66,10 +66,6 @@ ALLOWED_IMPORTS = {
         "planners.disruption.rebalance.evenness",
         "encoders.moves",
     ): "sums the same moves over the nodes",
-    (
-        "planners.disruption.rebalance.exhaustive_order",
-        "encoders.moves",
-    ): "finds the pods that a class replaces",
     ("planners.packing.aggregate.coverage", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.dimensions", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.relaxation", "encoders.moves"): "finds the pods that a class replaces",

@@ -30,7 +30,7 @@ from kubestow.framework.state.moves import Bind, Leave, Mark
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
-from kubestow.planners.disruption.rebalance.starts import move_in_batches
+from kubestow.planners.disruption.rebalance.starts import try_moving
 from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
 
@@ -208,7 +208,7 @@ def test_a_candidate_that_fails_the_replay_is_reported_and_not_kept(monkeypatch)
 
 def test_a_heuristic_never_returns_a_pod_to_its_node():
     problem = problem_of(*replicas("a"))
-    steps = move_in_batches(
+    _, steps = try_moving(
         problem,
         problem.state.copy(),
         pods=[problem.cluster.pod_index["shop/web-0"]],

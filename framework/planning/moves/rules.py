@@ -64,6 +64,7 @@ class MoveRules:
     ) -> None:
         self.cluster = cluster
         self.replacement_by_pod = replacement
+        self.replacements = frozenset(replacement.values())
         self.migrating = frozenset(i for old in migrating for i in (old, replacement[old]))
         self.allowances = Allowances(cluster, replacement, quotas, restarting, self.migrating)
         self.spread = spread or DrainSpread(cluster)
@@ -88,6 +89,10 @@ class MoveRules:
             and (name := info.pod.status.nominated_node_name or "") in cluster.node_index
         }
         self._nominated_nodes = frozenset(self.nominees.values())
+
+    def replacement_of(self, pod: int) -> int:
+        """Return a pod's replacement. A replacement that moves again keeps its own index."""
+        return self.replacement_by_pod.get(pod, pod)
 
     def groups_of(self, pod: int) -> tuple[Group, ...]:
         """Return a pod's group and the groups above it."""

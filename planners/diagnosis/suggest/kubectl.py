@@ -33,6 +33,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
 
 _CONTAINERS: Final = ("containers", "initContainers")
+_NO_PROMPT: Final = "--interactive=false"  # a kuberc can ask for one, which would skip the deletion
 _JOB_LABELS: Final = dict.fromkeys(
     prefix + name for prefix in ("", "batch.kubernetes.io/") for name in ("controller-uid", "job-name")
 )
@@ -70,9 +71,10 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
     match change:
         case CordonNode(node, on):
             yield f"kubectl {'cordon' if on else 'uncordon'} {_name(node)}"
+        case DeletePod(target, evict=True):
+            yield _eviction(next(pod for pod in snapshot.pods if f"pod/{pod.key}" == target))
         case DeletePod(target):
-            command = f"kubectl delete pod {_name_arguments(target)}"
-            yield f"{command} --grace-period=0 --force" if _is_terminating(snapshot, target) else command
+            yield f"kubectl delete pod {_name_arguments(target)} --grace-period=0 --force {_NO_PROMPT}"
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
             kind = "like" if source.startswith(COPY_OF_NODE_PREFIX) else "of group"
@@ -81,9 +83,13 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
             yield from _patch_lines(snapshot, target, merge)
 
 
-def _is_terminating(snapshot: Snapshot, target: str) -> bool:
-    _kind, _, key = target.partition("/")
-    return any(pod.is_terminating for pod in snapshot.pods if pod.key == key)
+def _eviction(pod: Pod) -> str:
+    """Return a call of the Eviction API, which respects PDBs and which Jobs can tell from a failure."""
+    body: dict[str, Any] = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod.name}}
+    if pod.metadata.uid:
+        body["deleteOptions"] = {"preconditions": {"uid": pod.metadata.uid}}
+    path = f"/api/v1/namespaces/{_name(pod.namespace)}/pods/{_name(pod.name)}/eviction"
+    return f"printf %s {_json(body)} | kubectl create --raw {path} -f -"
 
 
 def _name_arguments(target: str) -> str:
@@ -260,7 +266,7 @@ def _workload_lines(
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
         generation = f"$(kubectl get {target} -o jsonpath={{.metadata.generation}})"
         commands.append(f'kubectl wait {target} "--for=jsonpath={{.status.observedGeneration}}={generation}"')
-        yield " && ".join((*commands, f"{delete} --wait=false"))
+        yield " && ".join((*commands, f"{delete} --wait=false {_NO_PROMPT}"))
         return
     if workload.spec.replicas > 1 and workload.spec.strategy.type == "RollingUpdate":
         yield f"# this rolls all pods of {workload.name}, which needs spare capacity or maxUnavailable"

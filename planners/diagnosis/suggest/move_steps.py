@@ -11,10 +11,10 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
-from ....framework.index.caches import Dependency, cached
-from ....framework.rules.budgets import budgets
+from ....framework.planning.moves.batches import move_all
+from ....framework.planning.moves.moving import move_cluster_from
+from ....framework.planning.packing import first_node
 from ....framework.rules.groups import group_of
-from ....framework.rules.movable import movable
 from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ....models.inputs.changes import DeletePod
@@ -45,8 +45,10 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     if not pods:
         return
     state = State.initial(cluster)
-    candidates = (v for v in _blocking_pods(cluster, state, pods[0]) if _can_move(cluster, state, v))
-    for level, v in enumerate(islice(candidates, _MAX_STEPS), start=1):
+    candidates = [
+        v for v in _blocking_pods(cluster, state, pods[0]) if _has_capacity_elsewhere(cluster, state, v)
+    ]
+    for level, v in enumerate(islice(_evictable(cluster, candidates), _MAX_STEPS), start=1):
         info = cluster.pods[v]
         yield Step(
             kind=step_costs.MOVE,
@@ -55,7 +57,7 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
             cost=cost,
             series=step_costs.MOVE,
             level=level,
-            change=DeletePod(f"pod/{info.key}"),
+            change=DeletePod(f"pod/{info.key}", evict=True),
             may_harm=True,
             may_harm_subject=True,
             moved_pod=info.key,
@@ -79,23 +81,29 @@ def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
     return [info.index for info in sorted(sufficient, key=lambda info: tuple(info.request))[:_MAX_EXAMINED]]
 
 
-def _can_move(cluster: Cluster, state: State, v: int) -> bool:
-    """Whether pod v may be evicted, and another node that matches its nodeSelector has capacity for it.
-
-    This is only a quick screen; the trial checks the other filters.
-    """
+def _has_capacity_elsewhere(cluster: Cluster, state: State, v: int) -> bool:
+    """Whether pod v is in no group, and another node that matches its nodeSelector has capacity for it."""
     info = cluster.pods[v]
     request, selector = np.array(info.request)[:, None], info.pod.spec.node_selector.items()
     has_capacity = ((request == 0) | (cluster.allocatable - state.requested >= request)).all(axis=0)
     others = (cluster.nodes[n] for n in np.flatnonzero(has_capacity).tolist() if n != info.initial_node)
-    return (
-        group_of(cluster, v) is None
-        and any(selector <= node.metadata.labels.items() for node in others)
-        and v in _movable_pods(cluster)
-        and all(budget.allowed > 0 for budget in budgets(cluster) if budget.charges(cluster, v))
-    )
+    return group_of(cluster, v) is None and any(selector <= node.metadata.labels.items() for node in others)
 
 
-@cached(Dependency.STRUCTURE)
-def _movable_pods(cluster: Cluster) -> frozenset[int]:
-    return frozenset(movable(cluster, MoveOptions()).pods)
+def _evictable(cluster: Cluster, pods: list[int]) -> Iterator[int]:
+    """Yield the pods that can move now, then those that can be evicted but need another step to fit."""
+    if not pods:
+        return
+    keys = {cluster.pods[v].key for v in pods}
+    move_cluster = move_cluster_from(cluster, MoveOptions(), lambda pod, node: pod in keys)
+    rules, state = move_cluster.rules, State.initial(move_cluster.cluster)
+    sharers = {v for members in rules.volume_sharers for v in members}
+    without_node = []
+    for v in pods:
+        if v in rules.replacement_by_pod and v not in sharers and rules.allowances.may_evict(state, v):
+            _, steps = move_all(rules, state.copy(), [v], move_cluster.nodes_except(()), first_node)
+            if steps:
+                yield v
+            else:
+                without_node.append(v)
+    yield from without_node

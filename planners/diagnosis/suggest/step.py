@@ -57,7 +57,7 @@ class Step:
     increases : tuple of Increase
         The quotas that are raised.
     moved_pod : str
-        The key of a pod that is deleted, and whose replacement must be placed. In a series of such steps,
+        The key of a pod that is evicted, and whose replacement must be placed. In a series of such steps,
         each moves a different pod, so a higher level does not include a lower one.
     """
 

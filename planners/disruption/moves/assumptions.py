@@ -18,8 +18,8 @@ from ...assumptions import assumption_about, of_new_pods, workloads_of
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ....framework.planning.moves.moving import MoveCluster
     from ....models.snapshot import Snapshot
-    from .moving import MoveCluster
     from .task import DrainTask
 
 

@@ -20,9 +20,9 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ....framework.planning.moves.batches import BatchMover, remove_pod
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .batches import BatchMover, remove_pod
 from .obstacles import capacity_shortage, slot_shortage
 from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
 from .sequence import sequence
@@ -217,7 +217,7 @@ class NodeEmptier:
         was_uncordoned = self._uncordoned[list(nodes)].copy()
         self._uncordoned[list(nodes)] = False
         for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
-            batches = BatchMover(self._move_cluster, self._state, choose, self._uncordoned)
+            batches = BatchMover(self._move_cluster.rules, self._state, choose, self._uncordoned)
             order = largest_first(self._move_cluster.cluster, pods)
             if thoroughly:
                 unmoved = batches.run(order, stop_if_stuck=True)
@@ -258,7 +258,7 @@ class NodeEmptier:
         was_uncordoned = bool(self._uncordoned[node])
         self._uncordoned[node] = False
         highest_score, best_fit = self._node_choosers
-        batches = BatchMover(self._move_cluster, self._state, best_fit, self._uncordoned)
+        batches = BatchMover(self._move_cluster.rules, self._state, best_fit, self._uncordoned)
         rules = self._move_cluster.rules
         order = largest_first(self._move_cluster.cluster, pods)
         # Virtual machines that migrate live cannot stay pending, so they get the free capacity first.

@@ -17,9 +17,9 @@ import numpy as np
 
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
+from ....framework.planning.moves.batches import remove_pod
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .batches import remove_pod
 from .placing import by_scores, preferring_nodes
 
 if TYPE_CHECKING:

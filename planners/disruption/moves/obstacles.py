@@ -32,11 +32,11 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
+    from ....framework.planning.moves.moving import MoveCluster
     from ....framework.state.state import State
     from ....models.kubernetes.pod import Pod
     from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.snapshot import Snapshot
-    from .moving import MoveCluster
 
 # The resource of a shortage that is measured in a number of pods.
 _PODS: Final = "pods"

@@ -22,9 +22,9 @@ from ....solver.plans.replay import ReplayFailure
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
+    from ....framework.planning.moves.moving import MoveCluster
     from ....framework.state.moves import Change
     from ....models.moves import MoveStep
-    from .moving import MoveCluster
 
 
 class MoveReplay(NamedTuple):

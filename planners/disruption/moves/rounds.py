@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
 
     from ....framework.index.cluster import Cluster
+    from ....framework.planning.moves.moving import MoveCluster
     from ....framework.state.state import State
     from ....models.kubernetes.config import PodTopologySpreadArgs
     from ....models.kubernetes.node import Node
@@ -32,7 +33,6 @@ if TYPE_CHECKING:
     from ....models.plan import Plan
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
-    from .moving import MoveCluster
 
 _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 

@@ -7,20 +7,20 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ....framework.build import build_cluster
+from ....framework.planning.moves.moving import move_cluster_from
 from ....framework.rules.supported import require_supported
 from ....framework.state.moves import Leave
 from ....framework.state.state import State
 from ....models.lifecycle.node_factory import CORDON_TAINT, cordoned
 from ....models.moves import MoveOptions
-from .moving import move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from ....framework.planning.moves.moving import MoveCluster
     from ....models.kubernetes.node import Node
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from .moving import MoveCluster
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -1,6 +1,6 @@
 """Reduce a solution to the pods to evict, and the number of pods of each class to bind to each node.
 
-This is the input of `order` and `exhaustive_order`, which look for a valid sequence of those steps. A
+This is the input of `order` and `moves.sequence`, which look for a valid sequence of those steps. A
 *class* is a set of equivalent pods to bind, and a *victim class* a set of equivalent running pods on one
 node. `movable_by_class` lists, for each class, the victim classes whose replacements belong to it.
 """
@@ -12,6 +12,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ....encoders.moves import movable_by_class, n_pending
+from ....solver.ordering.components import relations_of
+from ..moves.sequence import Targets
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
@@ -34,6 +36,30 @@ class Relocations:
 
     victims: tuple[int, ...]
     counts: Mapping[tuple[int, int], int]
+
+
+def targets_of(problem: Problem, target: Relocations) -> Targets:
+    """State relocations for the order search."""
+    assert problem.mobility is not None
+    rules, evicted = problem.mobility.rules, set(target.victims)
+    class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+    sources = {rules.replacement_of(pod): int(problem.state.node_of[pod]) for pod in target.victims}
+    # A pending pod may take only a binding that no replacement needs.
+    spare = Counter(cls for cls, _ in Counter(target.counts).elements()) - Counter(
+        class_of[i] for i in sources
+    )
+    pending: list[int] = []
+    for cls, count in spare.items():
+        pending += [i for i in problem.classes[cls].pods if i not in rules.replacements][:count]
+    return Targets(
+        rules,
+        victims={pod: each.index for each in problem.victims for pod in each.pods if pod in evicted},
+        class_of=class_of,
+        places=Counter(target.counts),
+        pending=tuple(pending),
+        avoided={new: node for new, node in sources.items() if not rules.may_return(new)},
+        slow_victims=relations_of(problem).component_of_victim,
+    )
 
 
 def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) -> Relocations:

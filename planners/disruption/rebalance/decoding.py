@@ -1,7 +1,7 @@
 """Turn a CP-SAT solution into a plan of moves, or prove that its moves have no valid order.
 
 A solution gives only the final placement. A greedy heuristic (`order`) looks for an order first, and an
-exhaustive search (`exhaustive_order`) second. If none exists, the conflict becomes a no-good cut.
+exhaustive search (`moves.sequence`) second. If none exists, the conflict becomes a no-good cut.
 
 A *move* evicts a running pod, the *victim*, and binds its replacement. The model counts equivalent pods by
 *class*. A *cohort* is a set of pods whose moves depend on each other, such as a gang. A `Component` is a set
@@ -15,6 +15,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....encoders.moves import movable_by_class
+from ....framework.planning.moves.moving import MoveCluster
 from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER, Deadline
 from ....solver.model.solution import Component
@@ -23,10 +24,8 @@ from ....solver.ordering.decoding import count_by_class
 from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
-from ..moves.moving import MoveCluster
 from ..moves.replay import replay_changes
 from .assignment import Relocations, has_redundant_move, relocations
-from .exhaustive_order import ExhaustiveOrder
 from .order import greedy_order
 
 if TYPE_CHECKING:
@@ -37,6 +36,9 @@ if TYPE_CHECKING:
     from ....framework.state.state import State
     from ....solver.model.solution import Solution
 
+# The exhaustive search's limits on expanded states, and on evictions plus bindings.
+_MAX_STATES: Final = 20_000
+_MAX_STEPS: Final = 200
 # The most moves for which single evictions are tried after batches fail.
 _MAX_SINGLE_EVICTIONS: Final = 500
 # Moves up to which all orders are searched for one that keeps replicas ready.
@@ -169,10 +171,19 @@ def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _O
             return _OrderResult(order.moves)
         if order.prefix_length > len(partial_order):
             partial_order = order.moves[: order.prefix_length]
-    result = ExhaustiveOrder(problem, target, deadline).run()
+    if len(target.victims) + sum(target.counts.values()) > _MAX_STEPS:
+        return _OrderResult(None, partial_order)
+    result = order.targets.search(problem.state, _MAX_STATES, deadline)
     if result.verdict is Verdict.FOUND:
         return _OrderResult(result.moves)
-    return _OrderResult(None, partial_order, is_infeasible=result.verdict is Verdict.NONE_EXISTS)
+    # The search tries only the devices that the allocator chooses. It also counts pods by class, which
+    # determines the remaining disruptions only if all evicted pods of a class charge the same budgets.
+    evicted = set(order.targets.victims.values())
+    is_exhaustive = problem.devices is None and all(
+        len({victims.pdb_indices for victims in replaced if victims.index in evicted}) <= 1
+        for replaced in movable_by_class(problem).values()
+    )
+    return _OrderResult(None, partial_order, is_exhaustive and result.verdict is Verdict.NONE_EXISTS)
 
 
 def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:

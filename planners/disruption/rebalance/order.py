@@ -11,12 +11,16 @@ running pod that is to be evicted.
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import Counter, defaultdict, deque
+from itertools import chain
 from typing import TYPE_CHECKING
 
-from ....framework.state.moves import Bind, Leave, Mark
+from ....framework.planning.moves.batches import remove_pod
+from ....framework.state.moves import Bind
 from ....solver.ordering.components import relations_of
 from ....solver.plans.apply import apply_moves, fits
+from ..moves.sequence import may_bind
+from .assignment import targets_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -48,30 +52,21 @@ class MoveOrder:
     """
 
     def __init__(self, problem: Problem, target: Relocations) -> None:
-        assert problem.mobility is not None
         self.problem = problem
         self.cluster = problem.cluster
-        self.target = target
-        self.replacement_of = problem.mobility.replacement_by_pod
-        self.class_of = {i: c.index for c in problem.classes for i in c.pods}
-        self.victim_class = {p: v for v in problem.victims for p in v.pods}
+        self.targets = targets_of(problem, target)
+        self.rules, self.class_of = self.targets.rules, self.targets.class_of
         self.state = problem.state.copy()
         self.moves: list[Move] = []
         self.prefix_length = 0
-        self.rules = problem.mobility.rules
         self.below_quorum: frozenset[int] = frozenset()
         self.to_evict = dict.fromkeys(target.victims)
         self.places = Counter(target.counts)
-        self.unbound: dict[int, deque[int]] = {c.index: deque() for c in problem.classes}
-        replacements = set(self.replacement_of.values())
-        self.pending = {c.index: deque(i for i in c.pods if i not in replacements) for c in problem.classes}
-        self._original_of = {self.replacement_of[victim]: victim for victim in target.victims}
+        self.unbound: dict[int, deque[int]] = defaultdict(deque)
+        self.pending: dict[int, deque[int]] = defaultdict(deque)
+        for pod in self.targets.pending:
+            self.pending[self.class_of[pod]].append(pod)
         self._n_unbound = 0
-        # By class: the replacements that evictions have yet to create, and the bindings still to make.
-        self._evictions_left = Counter(map(self.replacement_class, target.victims))
-        self._bindings_left: Counter[int] = Counter()
-        for (class_index, _), number in target.counts.items():
-            self._bindings_left[class_index] += number
 
     @property
     def is_complete(self) -> bool:
@@ -80,7 +75,7 @@ class MoveOrder:
 
     def replacement_class(self, victim: int) -> int:
         """Return the class of a running pod's replacement."""
-        return self.class_of[self.replacement_of[victim]]
+        return self.class_of[self.rules.replacement_of(victim)]
 
     def may_evict(self, pod: int) -> bool:
         """Whether a pod may be evicted now."""
@@ -88,36 +83,18 @@ class MoveOrder:
 
     def evict(self, pod: int) -> None:
         """Mark and evict a pod, which its controller recreates."""
-        self.state.mark_terminating(pod)
-        self.state.remove(pod)
-        self.moves += [Mark(pod), Leave(pod)]
+        self.moves += remove_pod(self.state, pod)
         del self.to_evict[pod]
-        class_index = self.replacement_class(pod)
-        self.unbound[class_index].append(self.replacement_of[pod])
-        self._evictions_left[class_index] -= 1
+        self.unbound[self.replacement_class(pod)].append(self.rules.replacement_of(pod))
         self._n_unbound += 1
 
     def candidate(self, class_index: int, node: int) -> int | None:
-        """Return the pod of a class to bind to a node next; None if there is none.
-
-        A replacement comes first. It must not go to the node that its pod left, unless `may_return` says so.
-        """
-        unbound, pending = self.unbound[class_index], self.pending[class_index]
-        node_of = self.problem.state.node_of
-        replacement = next(
-            (i for i in unbound if node_of[self._original_of[i]] != node or self.rules.may_return(i)), None
-        )
-        if replacement is not None:
-            return replacement
-        # A pending pod may take only a binding that no replacement needs.
-        n_needed = self._evictions_left[class_index] + len(unbound)
-        return pending[0] if pending and self._bindings_left[class_index] > n_needed else None
+        """Return the pod of a class to bind to a node next, preferably a replacement, or None."""
+        return self.targets.first_allowed(chain(self.unbound[class_index], self.pending[class_index]), node)
 
     def passes(self, pod: int, node: int) -> bool:
-        """Whether a pod passes every filter on a node now. A replacement must also pass the move rules."""
-        return fits(self.cluster, self.state, pod, node) and (
-            pod not in self._original_of or not self.rules.why_binding_refused(self.state, pod, node)
-        )
+        """Whether a pod may be bound to a node now."""
+        return may_bind(self.rules, self.state, pod, node)
 
     def bind(self, pod: int, node: int) -> None:
         """Bind a pod to a node; the caller has checked `passes`."""
@@ -125,11 +102,10 @@ class MoveOrder:
         apply_moves(self.cluster, self.state, [move])
         self.moves.append(move)
         class_index = self.class_of[pod]
-        self._bindings_left[class_index] -= 1
         self.places[class_index, node] -= 1
         if not self.places[class_index, node]:
             del self.places[class_index, node]
-        if pod in self._original_of:
+        if pod in self.rules.replacements:
             self.unbound[class_index].remove(pod)
             self._n_unbound -= 1
             to_recheck = self.below_quorum | {pod}
@@ -264,7 +240,7 @@ class _GreedyOrder:
         order = self._order
         pod = order.problem.classes[class_index].pod
         places = (p for p in self._of_class.get(class_index, ()) if p in order.places)
-        return sum(order.places[place] for place in places if order.passes(pod, place[1]))
+        return sum(order.places[place] for place in places if fits(order.cluster, order.state, pod, place[1]))
 
     def _evict_next(self) -> bool:
         """Evict the pods whose replacements have a feasible place, or else one blocking pod.
@@ -314,5 +290,5 @@ class _GreedyOrder:
         source, class_index = int(order.state.node_of[pod]), order.replacement_class(pod)
         order.evict(pod)
         component_of = self._relations.component_of_victim
-        self._mark_stale(source, component_of.get(order.victim_class[pod].index))
+        self._mark_stale(source, component_of.get(order.targets.victims[pod]))
         self._stale.update(self._of_class.get(class_index, ()))

@@ -16,6 +16,7 @@ import numpy as np
 
 from ....encoders.mobility import Mobility
 from ....framework.build import build_cluster
+from ....framework.planning.moves.moving import MoveCluster, move_cluster_from
 from ....framework.rules.eviction_budgets import budgets_covering, never_evictable
 from ....framework.rules.movable import DESCRIPTIONS, why_not
 from ....framework.rules.protection import protected_nodes
@@ -26,7 +27,6 @@ from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.owners import with_spec
 from ....models.moves import MoveOptions
 from ....models.progress import ProgressListener, ignore_progress
-from ..moves.moving import MoveCluster, move_cluster_from
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping

@@ -11,15 +11,14 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.dra.index import device_index
-from ....framework.planning.moves.placement import place_replacements
-from ....framework.planning.packing import choose_node, first_node
-from ....framework.state.moves import Bind, Leave, Mark
+from ....framework.planning.moves.batches import move_all
+from ....framework.planning.packing import first_node
+from ....framework.state.moves import Bind
 from ....solver.deadline import NEVER
 from .value import freed_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Bools
@@ -76,70 +75,9 @@ def empty_nodes_greedily(
 def try_moving(
     problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
 ) -> tuple[State, list[Move] | None]:
-    """Move all of these pods or none.
-
-    Return the state afterwards and the steps, or None for the steps on failure. Continue from the returned
-    state, which is either `state` itself, changed in place, or a copy.
-    """
+    """Apply `move_all` with a problem's rules."""
     assert problem.mobility is not None
-    devices = device_index(problem.cluster)
-    # A released claim cannot simply be restored, so pods with devices move in a copy of the state.
-    if devices is not None and any(map(devices.requests_devices, pods)):
-        trial = state.copy()
-        steps = move_in_batches(problem, trial, pods, within, choose)
-        return (state if steps is None else trial), steps
-    steps = move_in_batches(problem, state, pods, within, choose)
-    if steps is None:  # undo the partial result; a pod without a node has -1
-        for pod in reversed(pods):
-            replacement = problem.mobility.replacement_by_pod[pod]
-            if state.node_of[replacement] >= 0:
-                state.take_back(replacement)
-            if state.node_of[pod] < 0:
-                state.place(pod, int(problem.state.node_of[pod]))
-    return state, steps
-
-
-def move_in_batches(
-    problem: Problem, state: State, pods: list[int], within: Bools, choose: NodeChoice
-) -> list[Move] | None:
-    """Move some pods off a node, in batches that PDBs allow; None if one fits nowhere.
-
-    The state is changed.
-    """
-    mobility = problem.mobility
-    assert mobility is not None
-    moves: list[Move] = []
-    remaining = list(pods)
-    while remaining:
-        batch = mobility.rules.allowances.evictable_together(state, remaining)
-        if not batch:
-            return None
-        evicted = set(batch)
-        remaining = [i for i in remaining if i not in evicted]
-        for i in batch:
-            state.mark_terminating(i)
-            state.remove(i)
-            moves += [Mark(i), Leave(i)]
-        binds = bind_replacements(problem, state, batch, within, choose)
-        if len(binds) < len(batch):
-            return None
-        moves += binds
-    return moves
-
-
-def bind_replacements(
-    problem: Problem, state: State, evicted: Iterable[int], within: Bools, choose: NodeChoice
-) -> list[Bind]:
-    """Bind the replacements of evicted pods as far as the move rules allow; the state is changed."""
-    mobility = problem.mobility
-    assert mobility is not None
-
-    def pick(state: State, pod: int, allowed: Bools) -> int:
-        # `groups=False` skips the rules of pod groups, since `place_replacements` applies them.
-        return choose_node(state, pod, choose, allowed & within, groups=False)
-
-    node_to_avoid = {mobility.replacement_by_pod[i]: int(problem.state.node_of[i]) for i in evicted}
-    return place_replacements(mobility.rules, state, node_to_avoid, pick)
+    return move_all(problem.mobility.rules, state, pods, within, choose)
 
 
 def candidates(problem: Problem) -> Iterator[tuple[int, list[int]]]:

@@ -69,7 +69,7 @@ ROWS = [
     pytest.param(
         [A, B, with_ephemeral_volume(web("v")).on("a"), web("w").on("b")],
         (0, 1, 1),
-        id="First fit does not move a pod with its own volume",
+        id="A pod whose new volume cannot be bound stays",
     ),
     pytest.param(
         [A, B, C, *(with_ephemeral_volume(web(n, "3")).on(n) for n in "abc")],
@@ -88,8 +88,8 @@ ROWS = [
     ),
     pytest.param(
         [A, B, C, *(web(n).on(n) for n in "abc"), budget("one", app="web", allowed=1)],
-        (0, 1, 2),
-        id="Budget applies across all nodes",
+        (0, 2, 2),
+        id="A bound replacement restores its budget",
     ),
     pytest.param(
         [A, B, C, *(web(n).on(n) for n in "abc"), budget("two", app="web", allowed=9)],
@@ -196,7 +196,7 @@ def max_emptied(nodes, pods, allowed):
             loads[n] += size
         possible = (
             all(kind in ("moves", "guarded") for _, _, kind in moved)
-            and sum(kind == "guarded" for _, _, kind in moved) <= allowed
+            and (allowed or all(kind != "guarded" for _, _, kind in moved))
             and all(not nodes[n][1] for _, n, _ in moved)
             and all(load <= size for load, (size, _) in zip(loads, nodes, strict=True))
         )

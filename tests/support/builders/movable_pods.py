@@ -1,7 +1,7 @@
 """Clusters with movable pods, and a short notation for move steps."""
 
+from kubestow.framework.planning.moves.moving import build_move_cluster
 from kubestow.models.moves import MoveOptions, MoveStep
-from kubestow.planners.disruption.moves.moving import build_move_cluster
 from support.builders.core import cluster
 
 

@@ -10,12 +10,12 @@ from dataclasses import replace
 from itertools import product
 from random import Random
 
+from kubestow.framework.planning.moves.moving import build_move_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity.consolidate.answer import build_request
-from kubestow.planners.disruption.moves.moving import build_move_cluster
 from kubestow.solver.options import SolveOptions
 from support.generators.moves import moves_round
 from support.oracle.exhaustive_moves import best_moves

@@ -11,24 +11,24 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.build import build_cluster
-from ....framework.planning.moves.drain_spread import DrainSpread
-from ....framework.planning.moves.rules import MoveRules
-from ....framework.rules.movable import Movable, atomic_units, movable, quota_limits, restart_sets
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
 from ....models.lifecycle.replacements import with_replacements
 from ....models.memory import bulk_allocation
 from ....models.progress import ProgressListener, ignore_progress
+from ...build import build_cluster
+from ...rules.movable import Movable, atomic_units, movable, quota_limits, restart_sets
+from .drain_spread import DrainSpread
+from .rules import MoveRules
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
 
-    from ....framework.definitions.arrays import Bools
-    from ....framework.index.cluster import Cluster
     from ....models.kubernetes.pod import Pod
     from ....models.moves import MoveOptions
     from ....models.snapshot import Snapshot
+    from ...definitions.arrays import Bools
+    from ...index.cluster import Cluster
 
 
 @dataclass(frozen=True, eq=False)
@@ -70,8 +70,8 @@ class MoveCluster:
         return mask
 
     def replacement_of(self, i: int) -> int:
-        """Return the replacement of pod i. A replacement that moves again keeps its own index."""
-        return i if i in self.original_by_replacement else self.replacement_by_pod[i]
+        """Return the replacement of pod i."""
+        return self.rules.replacement_of(i)
 
 
 def build_move_cluster(

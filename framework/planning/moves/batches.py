@@ -1,4 +1,4 @@
-"""Move pods in batches, each as large as the PodDisruptionBudgets allow.
+"""Move pods in batches, each as large as the Eviction API allows. Every planner moves pods through this.
 
 All replacements of a batch are bound before the next batch is evicted. A batch is kept only if every
 replacement finds a node. Otherwise it is undone, and tried again with only the pods that found one.
@@ -8,16 +8,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.planning.moves.placement import Choose, place_replacements
-from ....framework.state.moves import Bind, Leave, Mark
+from ...dra.index import device_index
+from ...state.moves import Bind, Leave, Mark
+from ..packing import choose_node
+from .placement import Choose, place_replacements
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Iterable, Mapping, Sequence
 
-    from ....framework.definitions.arrays import Bools
-    from ....framework.state.moves import Change
-    from ....framework.state.state import State
-    from .moving import MoveCluster
+    from ...definitions.arrays import Bools
+    from ...state.moves import Move
+    from ...state.state import State
+    from ..packing import NodeChoice
+    from .rules import MoveRules
+
+PodStep = Bind | Mark | Leave
 
 
 class BatchMover:
@@ -33,24 +38,22 @@ class BatchMover:
     Attributes
     ----------
     state : State
-        The state after the moves: the caller's, or a copy of it if a batch was undone.
+        The state after the moves: the caller's, or a copy if some step cannot be reversed.
     changes : list
         The steps so far.
     """
 
     def __init__(
-        self, move_cluster: MoveCluster, state: State, choose: Choose, uncordoned: Bools | None = None
+        self, rules: MoveRules, state: State, choose: Choose, uncordoned: Bools | None = None
     ) -> None:
-        self._uncordoned = uncordoned
-        self._allowances = move_cluster.rules.allowances
-        self.state = state
-        self.changes: list[Change] = []
-        self._move_cluster = move_cluster
+        self._rules = rules
+        self._allowances = rules.allowances
         self._choose = choose
-        # Removing a pod does not undo its volume or device bindings, so undo those by restoring a copy.
-        self._undone_by_copy = state.volumes is not None or state.claims is not None
-        self._start = state.copy() if self._undone_by_copy else None
-        self._sources: list[int] = []  # the node of each evicted pod, in the order of eviction
+        self._uncordoned = uncordoned
+        self.state = self._callers_state = state
+        self.changes: list[PodStep] = []
+        # The batches that changed the caller's state: each one's bindings, and the nodes that its pods left.
+        self._applied: list[tuple[list[Bind], dict[int, int]]] = []
 
     def run(self, pods: Iterable[int], *, stop_if_stuck: bool = False) -> list[int]:
         """Move running pods, in order as far as possible; return those that could not move.
@@ -89,17 +92,10 @@ class BatchMover:
         return True
 
     def undo(self) -> State:
-        """Return the initial state, with all moves undone. The mover must not be used afterwards."""
-        if self._start is not None:
-            return self._start
-        state = self.state
-        for change in reversed(self.changes):
-            if isinstance(change, Bind):
-                state.remove(change.pod)
-            elif isinstance(change, Leave):
-                state.place(change.pod, self._sources.pop())
-        self.changes = []
-        return state
+        """Return the caller's state, with all moves undone. The mover must not be used afterwards."""
+        while self._applied:
+            _reverse(self._callers_state, *self._applied.pop())
+        return self._callers_state
 
     def _move_batch(self, batch: Sequence[int]) -> Sequence[int]:
         """Move as many pods of a batch at once as the filters allow; return them."""
@@ -123,37 +119,63 @@ class BatchMover:
 
         Return the target node of each pod whose replacement found one.
         """
-        move_cluster, state = self._move_cluster, self.state
-        before = state.copy() if self._undone_by_copy else None
+        rules = self._rules
+        state = self.state if all(map(self._is_reversible, batch)) else self.state.copy()
         sources = {pod: int(state.node_of[pod]) for pod in batch}
-        steps: list[Change] = []
-        for pod in batch:
-            steps += remove_pod(state, pod)
-        bound: dict[int, int] = {}
-        original_of = {move_cluster.replacement_of(pod): pod for pod in batch}
+        steps = [step for pod in batch for step in remove_pod(state, pod)]
+        original_of = {rules.replacement_of(pod): pod for pod in batch}
         # A replacement avoids the node that its pod left. If its whole group restarts, it avoids none (-1).
-        avoided = {
-            pod: -1 if pod in self._allowances.restarted_with else source for pod, source in sources.items()
+        pending = {
+            new: -1 if pod in self._allowances.restarted_with else sources[pod]
+            for new, pod in original_of.items()
         }
+        binds: list[Bind] = []
         # Repeat while any is bound, since it may satisfy the affinity or spread of another.
-        while len(bound) < len(original_of):
-            pending = {new: avoided[pod] for new, pod in original_of.items() if pod not in bound}
-            binds = place_replacements(move_cluster.rules, state, pending, self._choose, self._uncordoned)
-            if not binds:
-                break
-            steps += binds
-            bound.update((original_of[bind.pod], bind.node) for bind in binds)
-        if len(bound) == len(batch):
-            self.changes += steps
-            self._sources += sources.values()
-        elif before is not None:
-            self.state = before
-        else:
-            for pod in reversed(bound):
-                state.remove(move_cluster.replacement_of(pod))
-            for pod, source in sources.items():
-                state.place(pod, source)
-        return bound
+        while pending and (
+            placed := place_replacements(rules, state, pending, self._choose, self._uncordoned)
+        ):
+            binds += placed
+            for bind in placed:
+                del pending[bind.pod]
+        if not pending:
+            self.state = state
+            self.changes += (*steps, *binds)
+            if state is self._callers_state:
+                self._applied.append((binds, sources))
+        elif state is self.state:
+            _reverse(state, binds, sources)
+        return {original_of[bind.pod]: bind.node for bind in binds}
+
+    def _is_reversible(self, pod: int) -> bool:
+        """Whether a move can be undone in place: it releases no devices, and rebinds no volumes."""
+        devices = device_index(self._rules.cluster)
+        if devices is not None and devices.requests_devices(pod):
+            return False
+        return self.state.volumes is None or pod in self._rules.replacement_by_pod
+
+
+def move_all(
+    rules: MoveRules, state: State, pods: Iterable[int], within: Bools, choice: NodeChoice
+) -> tuple[State, list[Move] | None]:
+    """Move all of some pods to nodes `within` a mask, or none; return the state afterwards and the steps.
+
+    On failure, the steps are None and `state` is unchanged. Otherwise continue from the returned state.
+    """
+
+    def choose(current: State, pod: int, allowed: Bools) -> int:
+        # `groups=False` skips the rules of pod groups, since `place_replacements` applies them.
+        return choose_node(current, pod, choice, allowed & within, groups=False)
+
+    mover = BatchMover(rules, state, choose)
+    return (mover.state, [*mover.changes]) if mover.run_without_retries(pods) else (mover.undo(), None)
+
+
+def _reverse(state: State, binds: Sequence[Bind], sources: Mapping[int, int]) -> None:
+    """Undo the last batch."""
+    for bind in reversed(binds):
+        state.take_back(bind.pod)
+    for pod, source in sources.items():
+        state.place(pod, source)
 
 
 def _without(pods: Iterable[int], excluded: Iterable[int]) -> list[int]:
@@ -161,7 +183,7 @@ def _without(pods: Iterable[int], excluded: Iterable[int]) -> list[int]:
     return [pod for pod in pods if pod not in excluded_set]
 
 
-def remove_pod(state: State, pod: int) -> list[Change]:
+def remove_pod(state: State, pod: int) -> list[PodStep]:
     """Mark a pod as terminating and remove it; return the steps."""
     state.mark_terminating(pod)
     state.remove(pod)
