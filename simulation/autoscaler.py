@@ -28,7 +28,7 @@ from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
-from ..models.lifecycle.daemons import is_daemon, is_mirror
+from ..models.lifecycle.daemons import is_daemon, keeps_node_in_use
 from ..models.lifecycle.node_factory import NodeFactory
 from ..models.lifecycle.owners import with_spec
 from .agenda import EARLY
@@ -330,7 +330,7 @@ class Autoscaler:
                     del group.ready[name]
                     continue
                 node_pods = world.objects.pods_on(name).values()
-                is_empty = all(is_daemon(pod) or is_mirror(pod) for pod in node_pods)
+                is_empty = not any(keeps_node_in_use(pod, world.owners.kinds) for pod in node_pods)
                 if not is_empty or world.queue.nominator.pods_on(name):
                     group.empty_since.pop(name, None)
                     continue

@@ -7,7 +7,6 @@ Sources: kubernetes pkg/controller/disruption; registry/core/pod/storage/evictio
 """
 
 from enum import IntEnum
-from typing import TYPE_CHECKING
 
 from ..framework.index.cluster import Cluster
 from ..framework.rules.budgets import budgets
@@ -19,9 +18,6 @@ from ..models.kubernetes.workload_kinds import SCALABLE_KINDS
 from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
 from .live_cluster import LivePdbTracker
 from .world import World
-
-if TYPE_CHECKING:
-    from collections.abc import Callable
 
 
 class EvictionResponse(IntEnum):
@@ -44,7 +40,6 @@ class Disruptions:
 
     def __init__(self, world: World) -> None:
         self._world = world
-        self.on_eviction: Callable[[Pod], None] = lambda pod: None
         self._covered: dict[str, dict[str, None]] = {}  # budget -> the keys of its pods
         self._by_namespace: dict[str, list[str]] = {}  # namespace -> the keys of its budgets
         self._dirty: dict[str, None] = {}  # the budgets whose status must be recomputed
@@ -152,8 +147,7 @@ class Disruptions:
         response = self._request_eviction(pod)
         self._world.record.metrics.evictions["evict", str(response.value)] += 1
         if response is EvictionResponse.OK:
-            self.on_eviction(pod)
-            self.delete(pod)
+            self.delete(pod, "EvictionByEvictionAPI")
         return response
 
     def _request_eviction(self, pod: Pod) -> EvictionResponse:
@@ -187,15 +181,21 @@ class Disruptions:
                 return True
         return False
 
-    def delete(self, pod: Pod) -> None:
-        """Delete a pod: one that is on a node terminates gracefully, any other is removed at once."""
+    def delete(self, pod: Pod, disruption: str = "") -> None:
+        """Delete a pod: one that is on a node terminates gracefully, any other is removed at once.
+
+        With a `disruption`, it gets the condition DisruptionTarget with that reason.
+        """
         current = self._world.pod(pod.key, pod.metadata.uid)
         if current is None or current.is_terminating:
             return
         if not current.spec.node_name or current.is_terminal:
             self._world.remove_pod(current)
         else:
-            self._world.edit(current, meta={"deletion_timestamp": self._world.now})
+            target = (
+                [Condition(type="DisruptionTarget", status="True", reason=disruption)] if disruption else []
+            )
+            self._world.edit(current, conditions=target, meta={"deletion_timestamp": self._world.now})
 
     def preempt(self, pod: Pod, preemptor: Pod, *, guarded: bool) -> bool:
         """Remove a victim for a preemptor, following KEP-4664 if its gate is on.
@@ -251,3 +251,8 @@ class Disruptions:
         )
         self.delete(world.edit(current, conditions=[target]))
         return True
+
+
+def is_deletion(old: Pod, new: Pod | None) -> bool:
+    """Whether a change deletes an active pod, gracefully or not."""
+    return not (old.is_terminal or old.is_terminating) and (new is None or new.is_terminating)

@@ -4,7 +4,7 @@ Source: kubectl drain.
 """
 
 from ..framework.events.changes import identity
-from ..models.lifecycle.daemons import is_daemon, is_mirror
+from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.node_factory import cordoned
 from .agenda import NORMAL
 from .disruptions import Disruptions, EvictionResponse
@@ -36,7 +36,7 @@ class Drains:
         """Cordon a node and start to evict its pods; DaemonSet and static pods stay."""
         self.cordon(name, on=True)
         for pod in list(self._world.objects.pods_on(name).values()):
-            if not is_daemon(pod) and not is_mirror(pod):
+            if not belongs_to_node(pod):
                 self._evict(pod.key, identity(pod), name)
 
     def _evict(self, key: str, uid: str, name: str) -> None:

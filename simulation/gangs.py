@@ -30,7 +30,7 @@ class TranslatedGangs:
         self._controllers = controllers
         self._disruptions = disruptions
         start = world.scenario.snapshot
-        self._custom = {(type(item), item.key): item for item in start.custom_resources}
+        self._custom = controllers.operators.resources
         self._groups = _translated_groups(start)
         self._initial_notes = set(map(_without_pod_count, start.notes))
         self._arrived: list[KubeObject] = []
@@ -43,6 +43,7 @@ class TranslatedGangs:
     def put(self, item: CustomResource) -> None:
         """Add or replace a custom resource."""
         self._custom[type(item), item.key] = item
+        self._controllers.operators.ended.discard((item.kind, item.key))
         self._changed(None, item)
 
     def delete(self, kind: str, key: str) -> bool:
@@ -50,6 +51,7 @@ class TranslatedGangs:
         matches = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
         if matches:
             del self._custom[matches[0]]
+            self._controllers.operators.ended.add((kind, key))
             for pod in [pod for pod in self._world.objects.all(Pod) if owner_key(pod) == (kind, key)]:
                 self._disruptions.delete(pod)
         return bool(matches)
@@ -71,7 +73,7 @@ class TranslatedGangs:
             scenario.snapshot,
             world.now,
             pods=tuple(filter(_may_be_member, world.objects.all(Pod))),
-            jobs=tuple(map(self._controllers.with_status, world.objects.all(Job))),
+            jobs=tuple(map(self._controllers.jobs.with_status, world.objects.all(Job))),
             custom_resources=tuple(self._custom.values()),
             notes=(),
         )

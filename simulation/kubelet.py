@@ -10,13 +10,13 @@ from ..framework.events.changes import identity
 from ..models.kubernetes.annotations import RUNS_FOR
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node, Taint
-from ..models.kubernetes.pod import Pod, Toleration
+from ..models.kubernetes.pod import Pod
+from ..models.lifecycle.eviction import UNREACHABLE, UNREACHABLE_TAINTS, seconds_on_unreachable_node
 from .agenda import EARLY, NORMAL
 from .disruptions import Disruptions
 from .listeners import PodLocation
 from .world import World
 
-UNREACHABLE: Final = "node.kubernetes.io/unreachable"
 _DEFAULT_GRACE_SECONDS: Final = 30
 _SECOND: Final = 1_000_000_000
 
@@ -124,13 +124,13 @@ class Kubelet:
     def _make_unreachable(self, node: Node) -> None:
         world = self._world
         self._unreachable_since[node.name] = world.clock.now
-        taints = tuple(Taint(key=UNREACHABLE, effect=effect) for effect in ("NoSchedule", "NoExecute"))
         ready = Condition(type="Ready", status="Unknown", reason="NodeStatusUnknown")
-        world.change(node, _changed_node(node, (*_other_taints(node), *taints), ready))
+        world.change(node, _changed_node(node, (*_other_taints(node), *UNREACHABLE_TAINTS), ready))
         since = self._unreachable_since[node.name]
         for pod in world.objects.pods_on(node.name).values():
-            time = _toleration_time(pod, world.delays.unreachable_toleration)
-            if time is not None:
+            seconds = seconds_on_unreachable_node(pod, world.delays.unreachable_toleration / _SECOND)
+            if seconds is not None:
+                time = round(seconds * _SECOND)
                 world.agenda.after(
                     time, self._evict_unreachable, NORMAL, pod.key, identity(pod), node.name, since
                 )
@@ -140,7 +140,7 @@ class Kubelet:
         pod = self._world.pod(key, uid)
         if pod is not None and self._unreachable_since.get(node) == since:
             self._world.record.write("PodGivenUp", pod=key, node=node)
-            self._disruptions.delete(pod)
+            self._disruptions.delete(pod, "DeletionByTaintManager")
 
     def _recover(self, node: Node) -> None:
         """Make a node reachable, and catch up on the removals, completions and starts that it missed."""
@@ -170,16 +170,3 @@ def _changed_node(node: Node, taints: tuple[Taint, ...], ready: Condition) -> No
             "status": node.status.model_copy(update={"conditions": (*others, ready)}),
         }
     )
-
-
-def _toleration_time(pod: Pod, default: int) -> int | None:
-    """Return how long a pod tolerates an unreachable node; None if there is no limit."""
-
-    def matches(item: Toleration) -> bool:
-        return item.key in ("", UNREACHABLE) and item.effect in ("", "NoExecute")
-
-    tolerations = [item for item in pod.spec.tolerations if matches(item)]
-    if not tolerations:
-        return default
-    times = [item.toleration_seconds for item in tolerations if item.toleration_seconds is not None]
-    return max(min(times), 0) * _SECOND if times else None

@@ -1,26 +1,27 @@
 """Track which workload owns each pod, and create pods from a workload's template.
 
-A pod belongs to the workload that its controller reference names, by API group, kind and name, and by uid if
-both have one. The pods of a deleted workload are deleted too, but those of a workload that was never in the
-input stay.
+The pods of a deleted workload are deleted too, but those of a workload that was never in the input stay.
 
 Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Container, Iterable
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.admission_policies import ResourceQuota
+from ..models.kubernetes.budgets import is_healthy
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
 from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
-from ..models.lifecycle.owners import owned_by
+from ..models.lifecycle.owners import is_controller, owned_by, owner_key, with_spec
 from ..models.lifecycle.pod_factory import PodFactory, from_template
 from ..models.lifecycle.quotas import Quotas
+from ..models.lifecycle.revisions import resumes_rollout, up_to_date_pods
+from ..models.lifecycle.rollouts import RollingWorkload, updates_pod
 from ..models.snapshot import Snapshot
 from .snapshots import objects_of, snapshot_of_store
 from .world import World
@@ -43,27 +44,25 @@ class OwnedPods:
     Parameters
     ----------
     world : World
-    kinds : mapping
-        Maps each kind of workload to its model class.
+    kinds : container of str
     """
 
-    def __init__(self, world: World, kinds: Mapping[str, type[KubeObject]]) -> None:
+    def __init__(self, world: World, kinds: Container[str]) -> None:
         self._world = world
         self._kinds = kinds
         self._owned: dict[WorkloadKey, dict[str, None]] = {}  # the keys of its pods, as an ordered set
         self._deleted: dict[WorkloadKey, KubeObject] = {}
+        # By pod key: the template of a pod that is older than its workload's last edit.
+        self.earlier_templates: dict[str, PodTemplateSpec] = {}
         self._next_number: Counter[WorkloadKey] = Counter()
         self._template_pods: dict[_TemplateKey, tuple[PodTemplateSpec, Pod]] = {}  # see `_template_pod`
 
     def parent(self, item: KubeObject) -> WorkloadKey | None:
         """Return the workload of these kinds that controls an object, None if there is none."""
-        owner = item.metadata.controller
-        model = self._kinds.get(owner.kind) if owner is not None else None
-        if owner is None or model is None:
-            return None
-        if owner.api_version and _group(owner.api_version) != _group(_version(model)):
-            return None  # such as the StatefulSet of apps.kruise.io
-        return (owner.kind, f"{item.namespace}/{owner.name}")
+        key = owner_key(item)
+        version = item.metadata.controller.api_version if item.metadata.controller else ""
+        is_built_in = "." not in version  # unlike the StatefulSet of apps.kruise.io
+        return key if is_built_in and key[0] in self._kinds else None
 
     def record_change(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
         """Record that a workload's pod was added, changed or deleted."""
@@ -72,20 +71,36 @@ class OwnedPods:
             owned[new.key] = None
         elif old is not None:
             owned.pop(old.key, None)
-            if isinstance(old, Pod):
-                for claim in ephemeral_claims(old):
-                    stored = self._world.objects.get(PersistentVolumeClaim, claim.key)
-                    self._world.change(old=stored, new=None)  # the claim is deleted with its pod
 
     def deleted(self, item: KubeObject) -> None:
         """Record a workload's deletion, which makes its pods orphans."""
         self._deleted[item.kind, item.key] = item
 
+    def edited(self, old: RollingWorkload, new: RollingWorkload) -> None:
+        """Record the pods that the edit of a workload makes outdated, or reveals to be."""
+        pods = self.pods(new)
+        if old.spec.template != new.spec.template:
+            for pod in pods:
+                self.earlier_templates.setdefault(pod.key, old.spec.template)
+        elif resumes_rollout(old, new, pods):
+            current = {pod.key for pod in up_to_date_pods(self._world.owners, new.spec.template, pods)}
+            for pod in (pod for pod in pods if pod.key not in current):
+                self.earlier_templates.setdefault(pod.key, template_of(pod))
+
+    def is_due(self, item: RollingWorkload, pod: Pod) -> bool:
+        """Whether a rollout has yet to replace a pod."""
+        earlier = self.earlier_templates.get(pod.key)
+        return earlier is not None and earlier != item.spec.template and updates_pod(item, pod)
+
+    def is_ready(self, pod: Pod) -> bool:
+        """Whether a pod counts as available."""
+        return is_healthy(pod, {}, self._world.now)
+
     def pods(self, item: KubeObject, among: Iterable[str] | None = None) -> list[Pod]:
         """Return a workload's pods; `among` limits the search to the given pod keys."""
         keys = self._owned.get((item.kind, item.key), ()) if among is None else among
         pods = (self._world.pod(key) for key in keys)
-        return [pod for pod in pods if pod is not None and _owner_uid_matches(pod, item)]
+        return [pod for pod in pods if pod is not None and is_controller(item, pod)]
 
     def active(self, item: KubeObject) -> list[Pod]:
         """Return a workload's pods that have not finished and do not terminate."""
@@ -98,7 +113,8 @@ class OwnedPods:
             return self.pods(item)
         if self._owned.get(key):
             kind, name = key
-            self._world.record.note(f"{kind} {name} is not in the input: its pods stay, but are not replaced")
+            fate = "stay, but are not replaced" if kind == "DaemonSet" else "are replaced by copies"
+            self._world.record.note(f"{kind} {name} is not in the input: its pods {fate}")
         return []
 
     def next_name(self, item: KubeObject) -> str:
@@ -194,17 +210,6 @@ class OwnedPods:
         return factory
 
 
-def _owner_uid_matches(pod: Pod, item: KubeObject) -> bool:
-    owner = pod.metadata.controller
-    owner_uid = owner.uid if owner is not None else ""
-    return not owner_uid or not item.metadata.uid or owner_uid == item.metadata.uid
-
-
-def _version(model: type[KubeObject]) -> str:
-    version: str = model.model_fields["api_version"].default
-    return version
-
-
-def _group(version: str) -> str:
-    """Return the API group of an `apiVersion`."""
-    return version.rpartition("/")[0]
+def template_of(pod: Pod) -> PodTemplateSpec:
+    """Return the template of a pod's copies."""
+    return PodTemplateSpec(metadata=pod.metadata, spec=with_spec(pod, node_name=None).spec)

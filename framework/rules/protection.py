@@ -16,7 +16,8 @@ from ...models.kubernetes.annotations import (
 )
 from ...models.kubernetes.base import parse_duration
 from ...models.kubernetes.karpenter import NODE_POOL, NodePool
-from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.kubernetes.workload_kinds import KindTable
+from ...models.lifecycle.daemons import belongs_to_node, keeps_node_in_use
 from ...models.lifecycle.node_factory import is_control_plane
 
 if TYPE_CHECKING:
@@ -59,8 +60,7 @@ def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
     if not options.ignore_annotations:
         for pod in snapshot.pods:
             active = not (pod.is_terminal or pod.is_terminating)
-            goes_with_node = is_daemon(pod) or is_mirror(pod)
-            if pod.spec.node_name and active and goes_with_node and do_not_disrupt(pod, snapshot.now):
+            if pod.spec.node_name and active and belongs_to_node(pod) and do_not_disrupt(pod, snapshot.now):
                 reasons[pod.spec.node_name] = f"its pod {pod.key} is annotated {DO_NOT_DISRUPT}"
         for node, key in product(snapshot.nodes, (SCALE_DOWN_DISABLED, DO_NOT_DISRUPT)):
             if node.metadata.annotations.get(key) == "true":
@@ -72,8 +72,8 @@ def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:
 def _protected_by_pools(snapshot: Snapshot) -> dict[str, str]:
     """Return the nodes whose Karpenter NodePool forbids their removal, each with the reason."""
     pools = {item.name: item for item in snapshot.custom_resources if isinstance(item, NodePool)}
-    active = (pod for pod in snapshot.pods if pools and not (pod.is_terminal or pod.is_terminating))
-    used = {pod.spec.node_name for pod in active if not (is_daemon(pod) or is_mirror(pod))}
+    kinds = KindTable(snapshot.custom_resources)
+    used = {pod.spec.node_name for pod in snapshot.pods if pools and keeps_node_in_use(pod, kinds)}
     reasons = {}
     for node in snapshot.nodes:
         pool = pools.get(node.metadata.labels.get(NODE_POOL, ""))

@@ -76,7 +76,7 @@ def _objects(snapshot: Snapshot, exempt: Collection[str]) -> Iterator[str]:
 def missing_owners(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]:
     """Return a line for each kind of workload that pods belong to and the snapshot lacks."""
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
-    return list(_owners(snapshot, pods, OWNERS, exempt, "deleted pods are not replaced"))
+    return list(_owners(snapshot, pods, OWNERS, exempt, "their templates and counts are unknown"))
 
 
 def _owners(

@@ -24,6 +24,7 @@ from ...models.kubernetes.kinds import KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.workload_kinds import SCALABLE_KINDS
 from ..parsing.one_object import object_in
 from ..size_limits import MAX_PODS, desired_pods
 
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
 
     from ...models.snapshot import Snapshot
     from ..parsing.field_reader import Section
-
-_SCALABLE: Final = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
 
 
 def read_event(section: Section, groups: set[str]) -> TimedEvent:
@@ -70,7 +69,7 @@ def _delete(section: Section, groups: set[str]) -> Action:
 
 
 def _scale(section: Section, groups: set[str]) -> Action:
-    kind, key = _reference(section, "scale", _SCALABLE)
+    kind, key = _reference(section, "scale", SCALABLE_KINDS)
     replicas = section.integer("replicas")
     if replicas > MAX_PODS:
         raise section.error("replicas", f"must be at most {MAX_PODS}, not {replicas}")

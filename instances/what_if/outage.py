@@ -8,11 +8,10 @@ Sources: kubernetes pkg/controller/{nodelifecycle,tainteviction,statefulset,job}
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...models.kubernetes.meta import Condition
-from ...models.kubernetes.node import Node, Taint
-from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.lifecycle.eviction import UNREACHABLE, UNREACHABLE_TAINTS, seconds_on_unreachable_node
 from ...models.lifecycle.owners import Owners, renamed_pod
 from ..parsing.objects import first_few
 from .nodes import nodes_of_zone
@@ -22,10 +21,8 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ...models.inputs.changes import ChangedCluster, Outage
+    from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
-
-_UNREACHABLE: Final = "node.kubernetes.io/unreachable"
-_TAINTS: Final = (Taint(key=_UNREACHABLE, effect="NoSchedule"), Taint(key=_UNREACHABLE, effect="NoExecute"))
 
 
 def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
@@ -61,15 +58,7 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
 
 
 def _never_evicted(pod: Pod) -> bool:
-    """Whether a pod stays on an unreachable node: a daemon, a mirror pod, or one that tolerates it."""
-    # The taint has no value, so a toleration with one does not match.
-    matching = (
-        item
-        for item in pod.spec.tolerations
-        if item.key in ("", _UNREACHABLE) and item.effect in ("", "NoExecute") and not item.value
-    )
-    first = next(matching, None)  # the taint eviction controller uses only the first match
-    return is_daemon(pod) or is_mirror(pod) or (first is not None and first.toleration_seconds is None)
+    return seconds_on_unreachable_node(pod) is None
 
 
 def _not_ready(pod: Pod, now: datetime) -> Pod:
@@ -79,5 +68,5 @@ def _not_ready(pod: Pod, now: datetime) -> Pod:
 
 
 def _tainted(node: Node) -> Node:
-    taints = (*(taint for taint in node.spec.taints if taint.key != _UNREACHABLE), *_TAINTS)
+    taints = (*(taint for taint in node.spec.taints if taint.key != UNREACHABLE), *UNREACHABLE_TAINTS)
     return node.model_copy(update={"spec": node.spec.model_copy(update={"taints": taints})})

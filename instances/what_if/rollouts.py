@@ -5,15 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models.kubernetes.controllers import Deployment
 from ...models.lifecycle.owners import Owners, active_pods
-from ...models.lifecycle.revisions import revision_of, up_to_date_pods
+from ...models.lifecycle.revisions import resumes_rollout, up_to_date_pods
 from ...models.lifecycle.rollouts import has_automatic_updates, rolling_workloads, updates_pod
 from ...models.validation import title
 
 if TYPE_CHECKING:
     from ...models.inputs.changes import ChangedCluster
-    from ...models.lifecycle.rollouts import RollingWorkload
     from ...models.snapshot import Snapshot
 
 
@@ -35,17 +33,11 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
         original = originals.get(key, item)
         if key in after.original_templates:  # its template was edited, so every pod is outdated
             rollouts[key] = frozenset()
-        elif _strategy(item) != _strategy(original):
-            pods = active_pods(before, original)
-            # Whether the new strategy updates pods that the old one held back, as below a partition.
-            released = any(updates_pod(item, pod) and not updates_pod(original, pod) for pod in pods)
-            is_mid_rollout = len(set(map(revision_of, pods))) > 1
-            if not released and not is_mid_rollout:
-                continue
+        elif item != original and resumes_rollout(original, item, pods := active_pods(before, original)):
             up_to_date = {pod.key for pod in up_to_date_pods(Owners(before), item.spec.template, pods)}
             if any(updates_pod(item, pod) and pod.key not in up_to_date for pod in pods):
                 rollouts[key] = frozenset(up_to_date)
-            elif released:
+            elif not all(updates_pod(original, pod) for pod in pods if updates_pod(item, pod)):
                 notes.append(
                     f"{title(item)}: no rollout is played, as its pods match the template in the fields that "
                     "are read; to play one, set an annotation in the template"
@@ -56,9 +48,3 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
         if (kind, key) not in rollouts
     )
     return replace(changed, rollouts=rollouts, notes=tuple(notes))
-
-
-def _strategy(item: RollingWorkload) -> object:
-    if isinstance(item, Deployment):
-        return item.spec.paused, item.spec.strategy
-    return item.spec.update_strategy

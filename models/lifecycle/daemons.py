@@ -6,6 +6,7 @@ from ..kubernetes.affinity import Affinity, NodeAffinity
 from ..kubernetes.annotations import MIRROR
 from ..kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from ..kubernetes.pod import Pod
+from ..kubernetes.workload_kinds import KindTable
 from .owners import with_spec
 
 _NODE_NAME_FIELD: Final = "metadata.name"
@@ -21,6 +22,17 @@ def is_mirror(pod: Pod) -> bool:
     """Whether a pod mirrors a static pod of its node."""
     owner = pod.metadata.controller
     return MIRROR in pod.metadata.annotations or (owner is not None and owner.kind == "Node")
+
+
+def belongs_to_node(pod: Pod) -> bool:
+    """Whether a pod comes and goes with its node."""
+    return is_daemon(pod) or is_mirror(pod)
+
+
+def keeps_node_in_use(pod: Pod, kinds: KindTable) -> bool:
+    """Whether a pod counts for its node. A node without such a pod is *empty*."""
+    is_ending = pod.is_terminal or pod.is_terminating
+    return not (is_ending or belongs_to_node(pod) or kinds.controller_row(pod).stops_with_node)
 
 
 def target_node(pod: Pod) -> str:

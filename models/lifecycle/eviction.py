@@ -1,15 +1,26 @@
 """Decide, as the Eviction API does, whether PodDisruptionBudgets allow a pod's eviction.
 
-Source: kubernetes pkg/registry/core/pod/storage/eviction.go.
+The taint eviction controller ignores them, and deletes a pod once its toleration ends.
+
+Source: kubernetes pkg/registry/core/pod/storage/eviction.go, pkg/controller/tainteviction.
 """
 
 from __future__ import annotations
 
 from datetime import datetime
+from typing import Final
 
 from ..kubernetes.budgets import is_healthy
+from ..kubernetes.node import Taint
 from ..kubernetes.pod import Pod
 from ..kubernetes.policy import PodDisruptionBudget
+from .daemons import belongs_to_node
+
+UNREACHABLE: Final = "node.kubernetes.io/unreachable"
+UNREACHABLE_TAINTS: Final = (
+    Taint(key=UNREACHABLE, effect="NoSchedule"),
+    Taint(key=UNREACHABLE, effect="NoExecute"),
+)
 
 
 def ignores_budgets(pod: Pod) -> bool:
@@ -43,3 +54,17 @@ def disruptions_allowed(budget: PodDisruptionBudget, gained: int = 0) -> int:
     if surplus == 0:  # the status never goes below 0, but its counts may show a deficit of healthy pods
         surplus = min(status.current_healthy - status.desired_healthy, 0)
     return max(surplus + gained, 0)
+
+
+def seconds_on_unreachable_node(pod: Pod, default: float = 300) -> float | None:
+    """Return how long a pod stays on an unreachable node; None if there is no limit.
+
+    Only the first matching toleration counts. Admission adds `default` unless one has the key and effect.
+    """
+    if belongs_to_node(pod):
+        return None
+    named = [t for t in pod.spec.tolerations if t.key in ("", UNREACHABLE) and t.effect in ("", "NoExecute")]
+    for toleration in named:
+        if not toleration.value:  # the taint has none
+            return None if toleration.toleration_seconds is None else max(toleration.toleration_seconds, 0)
+    return 0 if named else default

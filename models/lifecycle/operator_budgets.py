@@ -37,8 +37,7 @@ def budget_opening_controller(table: KindTable, pod: Pod) -> WorkloadKindSpec | 
 
 def stops_with_node(table: KindTable, pod: Pod) -> bool:
     """Whether a pod serves only its node, and is evicted without a replacement once its operator agrees."""
-    row = budget_opening_controller(table, pod)
-    return row is not None and row.stops_with_node
+    return table.controller_row(pod).stops_with_node
 
 
 def migrating_pods(snapshot: Snapshot) -> frozenset[str]:

@@ -63,6 +63,16 @@ def owner_key(item: KubeObject) -> tuple[str, str]:
     return ("", "") if owner is None else (owner.kind, f"{item.namespace}/{owner.name}")
 
 
+def is_controller(owner: KubeObject, item: KubeObject) -> bool:
+    """Whether the workload with an object's `owner_key` also has the API group and uid that it refers to."""
+    reference = item.metadata.controller
+    if reference is None:
+        return False
+    same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])
+    # Hand-written input may lack either uid.
+    return same_group and not (reference.uid and owner.metadata.uid and reference.uid != owner.metadata.uid)
+
+
 def keeps_revision(item: StatefulSet, ordinal: int) -> bool:
     """Whether a pod is below its StatefulSet's partition, which counts from the first ordinal."""
     start = ordinals_of(item).start
@@ -100,10 +110,7 @@ class Owners:
         owner = self._by_key.get((reference.kind, key))
         if owner is None:
             return self._deployment_of(item, key) if reference.kind == "ReplicaSet" else None
-        same_group = reference.api_version.partition("/")[0] in ("", owner.api_version.partition("/")[0])
-        # Hand-written input may lack either uid.
-        uids_conflict = reference.uid and owner.metadata.uid and reference.uid != owner.metadata.uid
-        return owner if same_group and not uids_conflict else None
+        return owner if is_controller(owner, item) else None
 
     def _deployment_of(self, pod: KubeObject, replica_set: str) -> PodOwner | None:
         """Find the Deployment of a missing ReplicaSet. It must select a pod that lacks the hash label."""

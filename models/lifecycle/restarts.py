@@ -6,9 +6,11 @@ Sources: lws pkg/controllers/pod_controller.go; volcano pkg/controllers/job (app
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..kubernetes import volcano
+from ..kubernetes.custom import CustomResource
 from ..kubernetes.workload_units import workload_units
 from .owners import Owners
 
@@ -36,24 +38,36 @@ class Restarts(NamedTuple):
 
 def restarts_of(snapshot: Snapshot) -> Restarts:
     """Return the effects of evictions in a cluster."""
-    running = [
-        pod for pod in snapshot.pods if pod.spec.node_name and not (pod.is_terminal or pod.is_terminating)
-    ]
+    return restarts_among(snapshot.pods, Owners(snapshot), snapshot.custom_resources)
+
+
+def restart_scope(owners: Owners, pod: Pod) -> str:
+    """Return a key that a pod shares with those that may restart it, such as its leader's; empty for none."""
+    if membership := owners.kinds.workload_unit_of(pod):
+        return " ".join(membership[1:])
+    _, group, key = _owner(pod)
+    return key if group == "batch.volcano.sh" else owners.leader_of(pod)
+
+
+def restarts_among(
+    all_pods: Iterable[Pod], owners: Owners, resources: Collection[CustomResource]
+) -> Restarts:
+    """Return the effects that the evictions of some pods have on each other."""
+    running = [pod for pod in all_pods if pod.spec.node_name and not (pod.is_terminal or pod.is_terminating)]
     restarts = Restarts({}, set())
-    owners = Owners(snapshot)
     dependants: dict[str, list[str]] = defaultdict(list)
     for pod in running:
         dependants[owners.leader_of(pod)].append(pod.key)
     for pod in running:
         if pod.key in dependants:  # the garbage collector deletes them with it
             restarts.restarted_with[pod.key] = tuple(dict.fromkeys((pod.key, *dependants[pod.key])))
-    for unit in workload_units(running, snapshot.custom_resources):
+    for unit in workload_units(running, resources):
         # A JobSet restarts only after one of its Jobs has failed, which no plan allows.
         if unit.restarts_together and not any(_owner(pod)[0] == "Job" for pod in unit.pods):
             keys = tuple(pod.key for pod in unit.pods)
             if len(keys) > 1:
                 restarts.restarted_with.update(dict.fromkeys(keys, keys))
-    jobs = {item.key: item for item in snapshot.custom_resources if isinstance(item, volcano.VolcanoJob)}
+    jobs = {item.key: item for item in resources if isinstance(item, volcano.VolcanoJob)}
     members: dict[str, list[Pod]] = defaultdict(list)
     if jobs:
         for pod in running:

@@ -8,11 +8,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.annotations import REVISION, VPA_UPDATES
-from ..kubernetes.controllers import ReplicaSet
+from ..kubernetes.controllers import Deployment, ReplicaSet
 from ..kubernetes.label_selectors import int64
 from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from .daemons import is_daemon
 from .owners import owner_key
+from .rollouts import RollingWorkload, updates_pod
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
@@ -48,7 +49,7 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
     def matches(pod: Pod) -> bool:
         owner = owners.of(pod)
         if isinstance(owner, ReplicaSet):
-            return _equal_templates(owner.spec.template, template)
+            return equal_templates(owner.spec.template, template)
         return _could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
@@ -56,10 +57,30 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
     return [pod for pod in matching if revision_of(pod) == newest]
 
 
-def _equal_templates(first: PodTemplateSpec, second: PodTemplateSpec) -> bool:
+def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]) -> bool:
+    """Whether an edit of the update strategy releases pods that it held back, or comes during a rollout."""
+
+    def strategy(item: RollingWorkload) -> object:
+        return (
+            (item.spec.paused, item.spec.strategy)
+            if isinstance(item, Deployment)
+            else item.spec.update_strategy
+        )
+
+    return strategy(before) != strategy(after) and (
+        any(updates_pod(after, pod) and not updates_pod(before, pod) for pod in pods)
+        or len(set(map(revision_of, pods))) > 1
+    )
+
+
+def equal_templates(first: PodTemplateSpec, second: PodTemplateSpec) -> bool:
     """Whether two templates are equal apart from the hash label that a Deployment adds."""
     labels = [item.metadata.labels | {TEMPLATE_HASH: ""} for item in (first, second)]
-    return first.spec == second.spec and labels[0] == labels[1]
+    return (
+        first.spec == second.spec
+        and labels[0] == labels[1]
+        and first.metadata.annotations == second.metadata.annotations
+    )
 
 
 def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:

@@ -1,10 +1,11 @@
-"""The limits of a rollout, and the ReplicaSet that it creates.
+"""The rules of a rollout, for `what-if` and `simulate`: which pods may be replaced next.
 
-Sources: kubernetes pkg/controller/deployment/util (ResolveFenceposts), pkg/controller/daemon/update.go.
+Sources: kubernetes pkg/controller/{deployment,daemon,statefulset}.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from hashlib import sha256
 
 from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaSetSpec, StatefulSet
@@ -51,6 +52,27 @@ def rollout_limits(item: Deployment | DaemonSet, desired: int) -> tuple[int, int
     if not surge and not unavailable:  # no pod could be replaced, so the controller allows one unavailable
         return 0, 1
     return surge, unavailable
+
+
+def deployment_sizes(item: Deployment, *, new: int, new_ready: int, old: int) -> tuple[int, int]:
+    """Return how many up-to-date and outdated pods a Deployment wants next. Unready ones go first."""
+    desired = item.spec.replicas
+    if item.spec.strategy.type == "Recreate":
+        return min(new, desired) if old else desired, 0
+    surge, unavailable = rollout_limits(item, desired)
+    return min(desired, max(new, desired + surge - old)), min(old, max(desired - unavailable - new_ready, 0))
+
+
+def awaited_pods(item: StatefulSet, outdated: Pod, pods: Iterable[Pod]) -> list[Pod]:
+    """Return the pods that must be ready before a StatefulSet replaces its highest outdated one."""
+    is_ordered = item.spec.pod_management_policy != "Parallel"
+    return [pod for pod in pods if is_ordered or ordinal_of(pod) > ordinal_of(outdated)]
+
+
+def daemon_set_pace(item: DaemonSet, nodes: int) -> tuple[int, bool]:
+    """Return how many nodes may await a new pod at once, and whether their old pods run meanwhile."""
+    surge, unavailable = rollout_limits(item, nodes)
+    return surge or unavailable, surge > 0
 
 
 def template_hash(template: PodTemplateSpec) -> str:

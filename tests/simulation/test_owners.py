@@ -86,7 +86,7 @@ def test_stateful_set_deletes_ordinals_below_its_start(tmp_path):
 
 def test_missing_workload_is_noted_once(tmp_path):
     result = run(tmp_path, owned("a", OF_SET % "u-1") + owned("b", OF_SET % "u-1"))
-    text = "StatefulSet default/web is not in the input: its pods stay, but are not replaced"
+    text = "StatefulSet default/web is not in the input: its pods are replaced by copies"
     assert result.record.notes == [text]
     assert [e["what"] for e in result.of("Note")] == [text]
 
