@@ -110,6 +110,7 @@ format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 examples: $(STAMP) ## update the command output in the manual, and the Python reference
 	PYTHONPATH=tests $(BIN)/python -m support.docs.manual
 	PYTHONPATH=tests $(BIN)/python -m support.docs.walkthroughs
+	PYTHONPATH=tests $(BIN)/python -m support.docs.extensions
 	PYTHONPATH=tests $(BIN)/python -m support.docs.python_reference
 
 picture: $(STAMP) ## update the package diagram in docs/architecture.md

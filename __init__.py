@@ -22,7 +22,19 @@ if TYPE_CHECKING:
     from .api.builders.policies import budget, composite, group, namespace, priority_class
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
-    from .api.constraints import constraint, score_plugin, tier
+    from .api.constraints import (
+        HintPlugin,
+        Placement,
+        PlacementGenerator,
+        PlacementScorer,
+        PlacementState,
+        PodGroupInfo,
+        constraint,
+        on,
+        placement_plugin,
+        score_plugin,
+        tier,
+    )
     from .api.results import (
         Answer,
         Checked,
@@ -54,8 +66,14 @@ __all__ = [
     "Cluster",
     "Compared",
     "Fitted",
+    "HintPlugin",
     "KubestowError",
     "Pending",
+    "Placement",
+    "PlacementGenerator",
+    "PlacementScorer",
+    "PlacementState",
+    "PodGroupInfo",
     "RoundView",
     "Simulated",
     "Solution",
@@ -81,7 +99,9 @@ __all__ = [
     "load",
     "namespace",
     "node",
+    "on",
     "pending",
+    "placement_plugin",
     "pod",
     "priority_class",
     "provision",
@@ -103,7 +123,19 @@ _EXPORTS = {
     "api.builders.policies": ("budget", "composite", "group", "namespace", "priority_class"),
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
-    "api.constraints": ("constraint", "score_plugin", "tier"),
+    "api.constraints": (
+        "HintPlugin",
+        "Placement",
+        "PlacementGenerator",
+        "PlacementScorer",
+        "PlacementState",
+        "PodGroupInfo",
+        "constraint",
+        "on",
+        "placement_plugin",
+        "score_plugin",
+        "tier",
+    ),
     "api.results": (
         "Answer",
         "Checked",

@@ -79,6 +79,7 @@ nav:
           - openb.md
       - Python:
           - python.md
+          - extend.md
           - tutorials/first-round.ipynb
           - tutorials/many-rounds.ipynb
   - Concepts:

@@ -19,9 +19,10 @@ from ..models.results.rebalance import GOALS
 from ..solver.failures import collecting_errors
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
-from .clusters import Instance, cluster_from
+from .clusters import Cluster, Instance, cluster_from, planner_cluster
 from .notes import conditions_for_answer, with_notes_and_conditions
 from .observer import observer, progress_arguments
+from .results import made_from
 from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
@@ -90,7 +91,7 @@ def suggest(
         node_groups=tuple(template for group in groups for template in group),
     )
     names = None if name is None else [name]
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     answer = find_suggestions(
         cluster.snapshot, names, request, options, apply_changes, progress, **progress_arguments(progress)
     )
@@ -187,13 +188,13 @@ def drain(
     except ValueError as error:
         raise KubestowError(f"selector: {error}") from None
     all_nodes = nodes is None and labels is None
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     request = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     selected = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=all_nodes)
     answer = find_order(
         cluster.snapshot, selected, request, options, progress, **progress_arguments(progress)
     )
-    return _applicable_advice(answer, cluster.snapshot, cluster.notes)
+    return _applicable_advice(answer, cluster, cluster.notes)
 
 
 @collecting_errors()
@@ -239,11 +240,11 @@ def rebalance(
     request = MoveRequest(
         goal=goal, max_moves=max_moves, memory=bool(least), price=price, options=moves or MoveOptions()
     )
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     answer = search_moves(
         cluster.snapshot, request, options, progress, frontier=frontier, **progress_arguments(progress)
     )
-    return _applicable_advice(answer, cluster.snapshot, cluster.notes)
+    return _applicable_advice(answer, cluster, cluster.notes)
 
 
 @collecting_errors()
@@ -279,7 +280,7 @@ def provision(
         limit = None if max_price is None else in_millionths(max_price, MAX_TOTAL_PRICE)
     except ValueError as error:
         raise KubestowError(f"max_price: {error}") from None
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot)
     answer = plan_purchase(
         snapshot,
@@ -325,7 +326,7 @@ def consolidate(
     catalogue = _catalogue(node_groups)
     begin = observer(progress).announce
     require_string("group_label", group_label)
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
     answer = plan_consolidation(
         snapshot,
@@ -337,15 +338,18 @@ def consolidate(
         begin=begin,
         **progress_arguments(progress),
     )
-    return _applicable_advice(answer, cluster.snapshot, (*cluster.notes, *notes))
+    return _applicable_advice(answer, cluster, (*cluster.notes, *notes))
 
 
-def _applicable_advice(answer: MoveAnswer, snapshot: Snapshot, notes: Sequence[str]) -> Advice[MoveAnswer]:
+def _applicable_advice(answer: MoveAnswer, cluster: Cluster, notes: Sequence[str]) -> Advice[MoveAnswer]:
     """Add to an answer its notes, its conditions, and the details that `kubestow apply-plan` needs."""
     from ..planners.apply.execution import with_execution
 
-    applicable = with_execution(answer, snapshot)
-    return Advice(with_notes_and_conditions(applicable, notes, conditions_for_answer(answer, snapshot)))
+    applicable = with_execution(answer, cluster.snapshot)
+    return made_from(
+        Advice(with_notes_and_conditions(applicable, notes, conditions_for_answer(answer, cluster.snapshot))),
+        cluster,
+    )
 
 
 def _offers(

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
+from ..models.plan_model import LoadOptions
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
+from ..models.tiers import CUSTOM_TIERS
 from .arguments import require_integer, require_list, require_string
 from .frames import Frame, frame
 from .shown import Shown
@@ -35,9 +37,15 @@ class Cluster(Shown):
     ----------
     snapshot : Snapshot
         The Kubernetes objects.
+    knobs : mapping
+        The parameters that were passed to `generate`.
+    load_options : LoadOptions or None
+        The options that were passed to `load`, if any. Results record them for `check`.
     """
 
     snapshot: Snapshot
+    knobs: Mapping[str, int | float | str] = field(default_factory=dict)
+    load_options: LoadOptions | None = None
 
     @property
     def name(self) -> str:
@@ -79,7 +87,7 @@ class Cluster(Shown):
     def without_quotas(self) -> Cluster:
         """Return the cluster as if its job queues had no quotas (docs/quotas.md)."""
         notes = (*self.snapshot.notes, QUOTAS_IGNORED)
-        return Cluster(replace(self.snapshot, quotas=(), ignores_quotas=True, notes=notes))
+        return replace(self, snapshot=replace(self.snapshot, quotas=(), ignores_quotas=True, notes=notes))
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each pod: namespace, name, node (None if pending), priority."""
@@ -151,7 +159,15 @@ def load(
     )
     if path != str(source):  # a bundled instance has a fixed release, so none is detected or noted
         version = version or snapshot.kube_version
-    return _finish_loading(replace(snapshot, name=str(source)), version, scheduler_profiles)
+    loaded = _finish_loading(replace(snapshot, name=str(source)), version, scheduler_profiles)
+    options = LoadOptions(
+        kube_version=kube_version,
+        now=now.isoformat() if now else None,
+        expand=bool(expand),
+        feature_gates=feature_gates,
+        scheduler_profiles=dict(scheduler_profiles or {}),
+    )
+    return loaded if options == LoadOptions() else replace(loaded, load_options=options)
 
 
 def live(
@@ -232,13 +248,9 @@ def _finish_loading(
     snapshot: Snapshot, version: KubeVersion | None, profiles: Mapping[str, str] | None
 ) -> Cluster:
     from ..instances.profiles import with_profiles
+    from ..planners.first_attempt import after_first_attempt
 
-    snapshot = with_release(with_profiles(snapshot, profiles or {}), version)
-    if snapshot.expanded:
-        from ..planners.first_attempt import after_first_attempt
-
-        snapshot = after_first_attempt(snapshot)
-    return Cluster(snapshot)
+    return Cluster(after_first_attempt(with_release(with_profiles(snapshot, profiles or {}), version)))
 
 
 def cluster(
@@ -260,21 +272,16 @@ def cluster(
     KubestowError
         If an object is invalid or duplicated.
     """
+    from ..planners.first_attempt import after_first_attempt
     from .builders.rounds import snapshot_of
     from .checks import admissible
 
     require_string("feature_gates", feature_gates)
-    return Cluster(
-        admissible(
-            snapshot_of(
-                *objects,
-                name=name,
-                gates=feature_gates,
-                configuration=configuration,
-                release=release(kube_version).value,
-            )
-        )
+    version = release(kube_version).value
+    built = snapshot_of(
+        *objects, name=name, gates=feature_gates, configuration=configuration, release=version
     )
+    return Cluster(after_first_attempt(admissible(built)))
 
 
 def generate(
@@ -305,7 +312,7 @@ def generate(
     require_integer("seed", seed, 0)
     require_string("family", family)
     snapshot = snapshot_of(registry.generate(family, seed, **knobs), name=f"{family}-{seed}")
-    return Cluster(replace(snapshot, kube_version=version))
+    return Cluster(replace(snapshot, kube_version=version), knobs)
 
 
 def release(version: str, argument: str = "kube_version") -> KubeVersion:
@@ -321,9 +328,21 @@ def cluster_from(instance: Instance) -> Cluster:
     return instance if isinstance(instance, Cluster) else load(instance)
 
 
+def planner_cluster(instance: Instance) -> Cluster:
+    """Return an instance for a planner that has its own objective, with a note on each custom tier."""
+    loaded = cluster_from(instance)
+    notes = [f"tier {name} is ignored, because this operation has its own objective" for name in CUSTOM_TIERS]
+    if not notes:
+        return loaded
+    snapshot = replace(loaded.snapshot, ignores_custom_tiers=True, notes=(*loaded.snapshot.notes, *notes))
+    return replace(loaded, snapshot=snapshot)
+
+
 def weighted(cluster: Cluster, weight_by: str | None) -> Cluster:
     """Return a cluster whose placed pods are weighted (docs/objectives.md); None changes nothing."""
     if weight_by is None:
         return cluster
     require_string("weight_by", weight_by)
-    return Cluster(replace(cluster.snapshot, weight_by="" if weight_by == "pods" else weight_by))
+    return replace(
+        cluster, snapshot=replace(cluster.snapshot, weight_by="" if weight_by == "pods" else weight_by)
+    )

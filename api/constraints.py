@@ -12,17 +12,31 @@ from contextlib import ExitStack, contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar, cast
 
+import numpy as np
+
 from ..encoders import ENCODERS
 from ..encoders.custom import constraint_family, tier_family
 from ..encoders.family import Family
 from ..framework.definitions import names
 from ..framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
 from ..framework.definitions.registry import PluginEntry
+from ..framework.definitions.status import Status
+from ..framework.hints.base import HintPlugin, Registration
+from ..framework.hints.custom import on
+from ..framework.hints.registry import CUSTOM_HINTS
 from ..framework.plugins import FACTORIES, check_factories
 from ..framework.plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
+from ..framework.workload.interfaces import (
+    CUSTOM_PLACEMENT_PLUGINS,
+    PlacementGenerator,
+    PlacementPlugin,
+    PlacementScorer,
+    PlacementState,
+)
+from ..framework.workload.placement import Placement, PodGroupInfo
 from ..models import tiers
 from ..models.errors import ExtensionError
-from ..models.extensions import Extension, attributed, registered
+from ..models.extensions import INHERITED, Extension, attributed, registered
 from .arguments import require_integer
 
 if TYPE_CHECKING:
@@ -32,14 +46,32 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..framework.index.podinfo import PodInfo
 
+__all__ = [
+    "HintPlugin",
+    "Placement",
+    "PlacementGenerator",
+    "PlacementScorer",
+    "PlacementState",
+    "PodGroupInfo",
+    "constraint",
+    "on",
+    "placement_plugin",
+    "score_plugin",
+    "tier",
+]
+
 T = TypeVar("T")
 
 # Hooks whose default raises NotImplementedError.
 _REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "reasons", "score")
+# Hooks that return a number for each node.
+_ARRAY_HOOKS: Final = ("verdicts", "filter_all", "score")
 
 
 @contextmanager
-def constraint(plugin: type[FilterPlugin], family: Family | None = None) -> Iterator[None]:
+def constraint(
+    plugin: type[FilterPlugin], family: Family | None = None, *, hints: type[HintPlugin] | None = None
+) -> Iterator[None]:
     """Enforce a custom constraint for the duration of a `with` block.
 
     Parameters
@@ -48,6 +80,8 @@ def constraint(plugin: type[FilterPlugin], family: Family | None = None) -> Iter
         The filter. Its `name` must be unique and equal the family's.
     family : Family, optional
         The encoder, which adds the constraint to the model. A `StaticFilter` needs none.
+    hints : type of HintPlugin, optional
+        The events after which a simulation retries a rejected pod; by default, all.
 
     Raises
     ------
@@ -62,7 +96,7 @@ def constraint(plugin: type[FilterPlugin], family: Family | None = None) -> Iter
     if name != family.name:
         raise ExtensionError(f"the filter {name} and the family {family.name} must have the same name")
     entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
-    install = partial(_install_plugin, f"constraint {name}", entry, plugin, family)
+    install = partial(_install_plugin, f"constraint {name}", entry, plugin, family, hints)
     with registered(Extension("constraint", name, install)), _shipped(entry, plugin, family):
         yield
 
@@ -83,6 +117,28 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
     entry = PluginEntry(name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
     install = partial(_install_plugin, f"score plugin {name}", entry, plugin)
     with registered(Extension("score plugin", name, install)), _shipped(entry, plugin):
+        yield
+
+
+@contextmanager
+def placement_plugin(
+    plugin: type[PlacementPlugin], weight: int | None = None, *, hints: type[HintPlugin] | None = None
+) -> Iterator[None]:
+    """Add a plugin to greedy's cycle for pod groups (KEP-5732) for the duration of a `with` block.
+
+    Parameters
+    ----------
+    plugin : type
+        A subclass of one or more of `PlacementGenerator`, `PlacementState` and `PlacementScorer`.
+    weight : int, optional
+        The weight of its scores; by default the class's.
+    hints : type of HintPlugin, optional
+        As in `constraint`.
+    """
+    name = _plugin_name(plugin, PlacementGenerator, PlacementState, PlacementScorer)
+    if weight is not None:
+        require_integer("weight", weight, 1)
+    with registered(Extension("placement plugin", name, partial(_install_placement, plugin, weight, hints))):
         yield
 
 
@@ -112,7 +168,8 @@ def tier(
     """
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z][\w.-]*", name):
         raise ExtensionError(f"tier {name!r}: its name must be one word, such as onSpot")
-    if tiers.sense_of(name) or name in (*tiers.LEVEL_KINDS, *tiers.PREFERENCES, *names.BUILT_IN):
+    is_taken = tiers.sense_of(name) and f"tier {name}" not in INHERITED
+    if is_taken or name in (*tiers.LEVEL_KINDS, *tiers.PREFERENCES, *names.BUILT_IN):
         raise ExtensionError(f"tier {name}: the name is taken; choose another")
     if sense not in ("max", "min"):
         raise ExtensionError(f"tier {name}: sense must be max or min, not {sense!r}")
@@ -162,8 +219,29 @@ def _with_attribution(label: str, plugin: type[T], **attributes: object) -> type
                 hook = inspect.getattr_static(plugin, name)
                 # Optional hooks stay as they are, because the framework tests whether they are overridden.
                 if inspect.isfunction(hook) and (hook is not default or name in _REQUIRED_HOOKS):
-                    attributes[name] = attributed(label, hook)
+                    attributes[name] = attributed(
+                        label, _validated(name, hook) if name in _ARRAY_HOOKS else hook
+                    )
     return cast("type[T]", type(plugin.__name__, (plugin,), attributes))
+
+
+def _validated(name: str, hook: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap one of `_ARRAY_HOOKS`, to convert its result to the array that the framework expects."""
+
+    def call(self: Any, *arguments: Any) -> Any:
+        result = hook(self, *arguments)
+        if name == "verdicts" and (result is None or isinstance(result, Status)):
+            return result
+        numbers = np.asarray(result, dtype=np.int64 if name == "score" else np.uint8)
+        n_nodes = len(arguments[-1]) if name == "score" else self.cluster.n_nodes
+        if numbers.shape not in ((n_nodes,), ()):
+            raise ValueError(f"it must return {n_nodes} numbers, one for each node")
+        if name != "score" and numbers.max(initial=0) >= len(self.codes):
+            raise ValueError("each verdict must be an index into `codes`")
+        return numbers if numbers.ndim else np.full(n_nodes, numbers)
+
+    call.__name__ = name
+    return call
 
 
 @contextmanager
@@ -188,7 +266,11 @@ def _encoded(family: Family) -> Iterator[None]:
 
 @contextmanager
 def _install_plugin(
-    label: str, entry: PluginEntry, plugin: type[Plugin], family: Family | None = None
+    label: str,
+    entry: PluginEntry,
+    plugin: type[Plugin],
+    family: Family | None = None,
+    hints: type[HintPlugin] | None = None,
 ) -> Iterator[None]:
     with ExitStack() as stack:
         stack.enter_context(_listed(PLUGINS, entry.name, entry))
@@ -197,6 +279,7 @@ def _install_plugin(
             stack.enter_context(
                 _encoded(constraint_family(family, is_local=plugin.scope is not Scope.CLUSTER))
             )
+        stack.enter_context(_install_hints(label, entry.name, hints))
         check_factories(PLUGINS, FACTORIES)
         yield
 
@@ -204,4 +287,38 @@ def _install_plugin(
 @contextmanager
 def _install_tier(custom: tiers.CustomTier) -> Iterator[None]:
     with _listed(tiers.CUSTOM_TIERS, custom.name, custom), _encoded(tier_family(custom)):
+        yield
+
+
+@contextmanager
+def _install_placement(
+    plugin: type[PlacementPlugin], weight: int | None, hints: type[HintPlugin] | None
+) -> Iterator[None]:
+    label = f"placement plugin {plugin.name}"
+    weighted = _with_attribution(label, plugin, weight=weight or getattr(plugin, "weight", 1))
+    with _listed(CUSTOM_PLACEMENT_PLUGINS, plugin.name, weighted), _install_hints(label, plugin.name, hints):
+        yield
+
+
+@contextmanager
+def _install_hints(label: str, name: str, hints: type[HintPlugin] | None) -> Iterator[None]:
+    if hints is None:
+        yield
+        return
+    if not (isinstance(hints, type) and issubclass(hints, HintPlugin)):
+        raise ExtensionError(f"{label}: hints must be a subclass of HintPlugin")
+
+    def events_to_register(self: HintPlugin) -> tuple[Registration, ...]:
+        try:
+            events = tuple(hints.events_to_register(self))
+        except ExtensionError as error:
+            raise ExtensionError(f"{label}: {error}") from None
+        if not all(isinstance(event, Registration) for event in events):
+            raise ExtensionError(f"{label}: events_to_register must return results of ks.on")
+        return events
+
+    members: dict[str, object] = {"name": name, "events_to_register": events_to_register}
+    if hints.traits is HintPlugin.traits:
+        members["traits"] = lambda self, pod: pod.key
+    with _listed(CUSTOM_HINTS, name, _with_attribution(label, type(hints.__name__, (hints,), members))):
         yield

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..models.conditions import conditions_of
+from ..models.extensions import ACTIVE
 from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
 from ..solver.failures import collected_notes
@@ -33,7 +34,9 @@ def with_notes_and_conditions(
     for condition in (*conditions, *document.conditions, *plan_conditions):
         pods_by_cause.setdefault(condition.cause, {}).update(dict.fromkeys(condition.pods))
     merged = tuple(VerdictCondition(cause=cause, pods=tuple(pods)) for cause, pods in pods_by_cause.items())
-    return document.model_copy(update={"notes": distinct_notes, "conditions": merged})
+    return document.model_copy(
+        update={"notes": distinct_notes, "conditions": merged, "extensions": tuple(map(str, ACTIVE))}
+    )
 
 
 def dict_with_notes(
@@ -43,6 +46,7 @@ def dict_with_notes(
     parts = {
         "notes": list(dict.fromkeys((*notes, *document.get("notes", ()), *collected_notes()))),
         "conditions": [item.model_dump(mode="json") for item in conditions],
+        "extensions": list(map(str, ACTIVE)),
     }
     return versioned(document) | {name: part for name, part in parts.items() if part}
 

@@ -6,12 +6,14 @@ keep `import kubestow` fast.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from functools import wraps
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, TypeVar
+from weakref import WeakKeyDictionary
 
 import orjson
 
+from ..models.extensions import ACTIVE, Extension
 from ..models.plan_model import DocumentModel, VerdictCondition, versioned
 from ..reports.terminal.view import EVERYTHING, View
 from .frames import Frame, frame
@@ -29,8 +31,10 @@ if TYPE_CHECKING:
     from ..models.results.fit import Fit
     from ..models.results.study import Study
     from ..models.results.study_report import StudyReport
+    from ..models.snapshot import Snapshot
     from ..models.topology import Topology
     from ..studies.folder import StudyFolder
+    from .clusters import Cluster
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -79,6 +83,26 @@ class Result(Shown):
         from ..reports.files.document import as_json
 
         return dict(orjson.loads(as_json(self.dump(), compact=True)))
+
+
+R = TypeVar("R", bound=Result)
+
+ORIGINS: Final[WeakKeyDictionary[Result, tuple[Snapshot, tuple[Extension, ...]]]] = WeakKeyDictionary()
+"""The input and the extensions of each result, for `check`. They are not pickled with the result."""
+
+
+def made_from(result: R, cluster: Cluster) -> R:
+    """Return a result with its origin recorded, and with the load options in its document."""
+    if options := cluster.load_options:
+        name = fields(result)[0].name
+        document = getattr(result, name)
+        if isinstance(document, DocumentModel):
+            document = document.model_copy(update={"load_options": options})
+        else:
+            document = {**document, "loadOptions": options.model_dump(by_alias=True)}
+        result = replace(result, **{name: document})
+    ORIGINS[result] = cluster.snapshot, tuple(ACTIVE)
+    return result
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -171,18 +195,31 @@ class Compared(Result):
     @property
     def optimal(self) -> Solution:
         """The optimal scheduler's solution."""
-        return Solution(with_notes_and_conditions(self.comparison.optimal, self.notes))
+        return self._solution(self.comparison.optimal)
 
     @property
     def greedy(self) -> Solution:
         """The greedy baseline's solution."""
-        return Solution(with_notes_and_conditions(self.comparison.greedy, self.notes))
+        return self._solution(self.comparison.greedy)
 
     @property
     def given(self) -> Solution | None:
         """The plan of `placements`, or today's placement with `reschedule`."""
         plan = self.comparison.given
-        return None if plan is None else Solution(with_notes_and_conditions(plan, self.notes))
+        return None if plan is None else self._solution(plan)
+
+    def _solution(self, plan: Plan) -> Solution:
+        plan = with_notes_and_conditions(plan, self.notes)
+        origin = {"extensions": self.comparison.extensions, "load_options": self.comparison.load_options}
+        solution = Solution(plan.model_copy(update=origin))
+        if self in ORIGINS:
+            snapshot, extensions = ORIGINS[self]
+            if hindsight := self.comparison.hindsight:
+                from ..models.lifecycle.pod_removal import without_pods
+
+                snapshot = without_pods(snapshot, (), frozenset(hindsight.rescheduled))
+            ORIGINS[solution] = snapshot, extensions
+        return solution
 
     @property
     def first_difference(self) -> str | None:
@@ -214,8 +251,17 @@ class Compared(Result):
         return comparison_report(self.comparison, view)
 
     def to_frame(self) -> Frame:
-        """Return a data frame with a row for each tier: both values, the bound, whether it is proven."""
-        return frame(tier.model_dump() for tier in self.comparison.tiers)
+        """Return a data frame with a row for each tier: each plan's value, the bound and its proof."""
+        rows = [tier.model_dump() for tier in self.comparison.tiers]
+        without = self.comparison.without_evictions
+        for name, plan in (
+            ("given", self.comparison.given),
+            ("without_evictions", without.plan if without else None),
+        ):
+            if plan is not None:
+                values = {tier.name: tier.value for tier in plan.tiers}
+                rows = [row | {name: values.get(row["name"], 0)} for row in rows]
+        return frame(rows)
 
 
 @dataclass(frozen=True, eq=False, repr=False)
@@ -311,6 +357,11 @@ class Simulated(Result):
     """
 
     document: Mapping[str, Any]
+    _metric_rows: tuple[Mapping[str, object], ...] = ()
+
+    def metrics(self) -> Frame:
+        """Return the samples of `--metrics` as a data frame: scheduler, name, labels and value."""
+        return frame(self._metric_rows)
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow simulate`."""
@@ -342,11 +393,20 @@ class Studied(Result):
 
         return study_report(self.study)
 
+    def plot(self, path: str | Path) -> None:
+        """Draw each scheduler's gap to the bound into an `.svg`, `.png` or `.pdf` file."""
+        from ..reports.plots.figures import gaps
+        from ..reports.plots.images import save
+
+        save(str(path), lambda: gaps(self.study))
+
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier of each instance, or for its error."""
         rows: list[dict[str, Any]] = []
         for item in self.study.instances:
-            instance_fields = item.model_dump(exclude={"tiers"})
+            instance_fields = item.model_dump(exclude={"tiers", "knobs"})
+            for knob, value in (item.knobs or {}).items():
+                instance_fields[f"knob_{knob}" if knob in instance_fields else knob] = value
             rows += [{**instance_fields, **tier.model_dump()} for tier in item.tiers] or [instance_fields]
         return frame(rows)
 

@@ -28,10 +28,10 @@ from ..solver.failures import collecting_errors
 from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
 from .checks import with_defaults_and_priority
-from .clusters import Cluster, Instance, cluster_from, release, weighted
+from .clusters import Cluster, Instance, cluster_from, planner_cluster, release, weighted
 from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import observer, progress_arguments
-from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded
+from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded, made_from
 from .search import Search, search_options, with_search_keywords
 
 if TYPE_CHECKING:
@@ -135,7 +135,8 @@ def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> So
     domains = by_domain(solved, node_label) if topology else None
     plan = with_preconditions(solved.plan, cluster.snapshot)
     plan = plan.model_copy(update={"pending_causes": pending_causes(solved)})
-    return Solution(with_notes_and_conditions(plan, (*cluster.notes, *cascade_notes(solved))), domains)
+    plan = with_notes_and_conditions(plan, (*cluster.notes, *cascade_notes(solved)))
+    return made_from(Solution(plan, domains), cluster)
 
 
 def _with_limits(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:
@@ -217,7 +218,7 @@ def compare(
         comparison = _compare_schedulers(
             cluster.snapshot, placements, options, progress, without_evictions=without_evictions
         )
-    return Compared(with_notes_and_conditions(comparison, notes))
+    return made_from(Compared(with_notes_and_conditions(comparison, notes)), cluster)
 
 
 def _compare_releases(snapshot: Snapshot, version: KubeVersion, progress: ProgressCallback | None) -> Upgrade:
@@ -329,7 +330,7 @@ def why(
     )
     placed = None if document["answer"] == "open" else document["answer"] != "impossible"
     conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed)
-    return Answer(dict_with_notes(document, cluster.notes, conditions))
+    return made_from(Answer(dict_with_notes(document, cluster.notes, conditions)), cluster)
 
 
 @collecting_errors()
@@ -420,7 +421,7 @@ def fit(
 
     if most is not None:
         require_integer("most", most, 1)
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search), planner_cluster(instance)
     snapshot = cluster.snapshot
     if isinstance(pod, Path) or (isinstance(pod, str) and _names_file(pod, snapshot)):
         template = load_template(Path(pod), snapshot)

@@ -81,7 +81,8 @@ def simulate(
         if metrics_file is not None:
             metrics_file.write(prometheus.prometheus(runs))
     return Simulated(
-        dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, _conditions(scenario))
+        dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, _conditions(scenario)),
+        tuple(prometheus.metric_rows(runs)),
     )
 
 
@@ -110,7 +111,7 @@ def _notes_of(scenario: Scenario) -> list[str]:
     snapshot = scenario.snapshot
     puts = (event.action for event in scenario.events if isinstance(event.action, Put))
     later_kinds = {item.kind for put in puts for item in put.objects}
-    ignored_kinds = {*later_kinds, *OWNERS, "Workload"}  # a v1alpha1 group without one is refused anyway
+    ignored_kinds = {*later_kinds, *OWNERS}
     if later_kinds & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
         ignored_kinds |= {"PodGroup", "CompositePodGroup"}  # controllers may create them during the run
     missing = [*missing_kinds(snapshot, ignored_kinds), *missing_owners(snapshot, later_kinds)]

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import sys
+from collections import Counter
 from contextlib import nullcontext
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Unpack
 
 from ..models.errors import KubestowError
@@ -108,6 +110,7 @@ def run_study(
     """Solve the loaded clusters; rows of instances that failed to load are kept in place."""
     from ..studies.batch import study
 
+    rows = _named_by_knobs(rows)
     clusters = [row for row in rows if isinstance(row, Cluster)]
     notes = [f"{row.name}: {note.removeprefix(f'{row.name}: ')}" for row in clusters for note in row.notes]
     document = study(
@@ -117,7 +120,23 @@ def run_study(
         interrupted,
         scheduler,
     )
-    return Studied(with_notes_and_conditions(document, notes))
+    knobs = {row.name: dict(row.knobs) for row in clusters if row.knobs}
+    labelled = tuple(row.model_copy(update={"knobs": knobs.get(row.instance)}) for row in document.instances)
+    return Studied(with_notes_and_conditions(document.model_copy(update={"instances": labelled}), notes))
+
+
+def _named_by_knobs(rows: list[Cluster | StudiedInstance]) -> list[Cluster | StudiedInstance]:
+    """Keep only the knobs that vary, and add them to the names that several clusters share."""
+    clusters = [row for row in rows if isinstance(row, Cluster)]
+    names = Counter(row.name for row in clusters)
+    settings = Counter(setting for row in clusters for setting in row.knobs.items())
+
+    def named(row: Cluster) -> Cluster:
+        knobs = {knob: value for knob, value in row.knobs.items() if settings[knob, value] < len(clusters)}
+        suffix = "".join(f" {knob}={value}" for knob, value in knobs.items() if names[row.name] > 1)
+        return Cluster(replace(row.snapshot, name=row.name + suffix), knobs)
+
+    return [named(row) if isinstance(row, Cluster) and row.knobs else row for row in rows]
 
 
 def is_study_file(path: str) -> bool:

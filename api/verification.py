@@ -3,19 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import ExitStack
+from dataclasses import replace
+from datetime import datetime
 from typing import TYPE_CHECKING, Any
 
 from ..instances.parsing.files import read_file
 from ..models.errors import InputError, KubestowError
-from ..models.plan_model import check_version
+from ..models.extensions import ACTIVE, registered
+from ..models.plan_model import LoadOptions, check_version
+from ..planners.check.answers import Finding
 from ..planners.check.documents import check_document, instance_of
 from ..reports.files.document import read_document
-from .clusters import QUOTAS_IGNORED, Instance, cluster_from
+from .clusters import QUOTAS_IGNORED, Instance, cluster_from, load
 from .notes import dict_with_notes
-from .results import Checked, Result
+from .results import ORIGINS, Checked, Result
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+    from ..models.snapshot import Snapshot
 
 
 def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
@@ -31,6 +38,19 @@ def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
     return document, instance_of(document)
 
 
+def load_arguments(name: str, document: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the keywords of `load` that a result records."""
+    try:
+        arguments = LoadOptions.model_validate(document.get("loadOptions", {})).model_dump(
+            exclude_defaults=True
+        )
+        return arguments | ({"now": datetime.fromisoformat(arguments["now"])} if "now" in arguments else {})
+    except ValueError:
+        raise InputError(
+            name, "", "loadOptions", "is invalid; remove it, and pass the options again"
+        ) from None
+
+
 def check(
     result: Result | Mapping[str, Any] | str | Path, instance: Instance | None = None, *, name: str = "result"
 ) -> Checked:
@@ -41,7 +61,7 @@ def check(
     result : result, mapping, str or Path
         From `solve`, `compare`, `why`, `drain` or `rebalance`: the result, its document, or a file of it.
     instance : Cluster, Snapshot, str or Path, optional
-        The result's input; by default the one that it names.
+        The result's input; by default the cluster that a result was made from, or that a document names.
     name : str
         The name in error messages, if the result is not a file.
     """
@@ -50,15 +70,22 @@ def check(
         name = str(document)
         document, _ = read_result(name, "pass the result first, then its input")
     check_version(name, document)
-    instance = instance or instance_of(document)
+    origin, extensions = ORIGINS.get(result, (None, ())) if isinstance(result, Result) else (None, ())
+    instance = instance or origin or instance_of(document)
     if instance is None:
         raise KubestowError(f"instance: is required, because {name} does not name one")
+    if isinstance(instance, str) and instance == instance_of(document):
+        instance = load(instance, **load_arguments(name, document))
     cluster = cluster_from(instance)
     notes = document.get("notes")
     if isinstance(notes, list | tuple) and QUOTAS_IGNORED in notes:
         cluster = cluster.without_quotas()
     try:
-        findings = check_document(cluster.snapshot, document)
+        with ExitStack() as stack:
+            for extension in extensions:
+                if str(extension) not in map(str, ACTIVE):
+                    stack.enter_context(registered(extension))
+            findings = _findings(cluster.snapshot, document)
     except InputError:
         raise
     except KubestowError as error:
@@ -66,3 +93,27 @@ def check(
     holds = all(item.holds is not False for item in findings)
     summary = {"instance": cluster.name, "holds": holds, "claims": [item.document() for item in findings]}
     return Checked(dict_with_notes(summary, cluster.notes))
+
+
+def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:
+    """Check a document. If its custom rules differ from the registered ones, only replay its steps."""
+    listed = document.get("extensions")
+    recorded = set(map(str, listed)) if isinstance(listed, list | tuple) else set()
+    active = set(map(str, ACTIVE))
+    differing = {label for label in recorded - active if label.startswith(("constraint ", "tier "))}
+    if any(label.startswith("tier ") for label in recorded):
+        differing |= {label for label in active - recorded if label.startswith("tier ")}
+    else:
+        snapshot = replace(snapshot, ignores_custom_tiers=True)
+    findings = check_document(snapshot, document)
+    if not differing:
+        return findings
+    replays = [each for each in findings if each.claim == "every step passes every filter"]
+    return [
+        *(each._replace(claim="every step passes every registered filter") for each in replays),
+        Finding(
+            f"the other claims, which depend on {', '.join(sorted(differing))}",
+            None,
+            "not checked: call ks.check with the result's extensions registered",
+        ),
+    ]

@@ -57,6 +57,9 @@ def check(file: str, instance: str | None, printing: Printing, **cli_options: An
     name = instance if cli_options["live"] else (instance or recorded)
     if name is None and not cli_options["live"]:
         raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
+    if name == recorded and not cli_options["live"]:
+        stored = verification.load_arguments(file, document)
+        cli_options |= {option: cli_options.get(option) or value for option, value in stored.items()}
     [(cluster, _)] = clusters(() if name is None else (name,), cli_options)
     result = verification.check(document, cluster, name=file)
     printing.show(result, cluster)

@@ -29,10 +29,10 @@ from ..framework.rules.queue_preemption import queue_class_of
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
-from ..models.extensions import attributed
+from ..models.extensions import ACTIVE, attributed
 from ..models.kubernetes.queueing import UNQUEUED
 from ..models.progress import ProgressListener, ignore_progress
-from . import ENCODERS
+from . import ENCODERS, encode
 from .device_problem import may_merge
 from .devices.build import device_problem
 from .problem import PodClass, Problem, VictimClass, by_node
@@ -48,6 +48,8 @@ if TYPE_CHECKING:
 
 # The number of running pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
+# Creating more variables only to validate an encoder would delay the search too much.
+_MAX_VALIDATED_VARIABLES: Final = 200_000
 
 
 class _VictimKey(NamedTuple):
@@ -114,7 +116,17 @@ def build_problem(
     for index, (key, pods) in enumerate(pods_by_key.items()):
         listener("finding classes: classes", index, len(pods_by_key))
         classes.append(_pod_class(problem, index, tuple(pods), static_masks[key], pool))
-    return replace(problem, classes=tuple(classes))
+    problem = replace(problem, classes=tuple(classes))
+    _validate_custom_constraints(problem)
+    return problem
+
+
+def _validate_custom_constraints(problem: Problem) -> None:
+    """Run custom constraints' encoders, because a search that builds no model would miss their mistakes."""
+    names = {extension.name for extension in ACTIVE if extension.kind == "constraint"}
+    families = [family for family in ENCODERS if family.name in names and family.applies(problem)]
+    if families and sum(int(cls.mask.sum()) for cls in problem.classes) <= _MAX_VALIDATED_VARIABLES:
+        encode(problem, families=ENCODERS if problem.devices else families)
 
 
 def _refined_class_key(

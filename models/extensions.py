@@ -39,10 +39,16 @@ class Extension:
 ACTIVE: list[Extension] = []
 """The extensions that are registered in this process."""
 
+INHERITED: set[str] = set()
+"""The extensions that a scheduler's process receives from its study. Registering one again does nothing."""
+
 
 @contextmanager
 def registered(extension: Extension) -> Iterator[None]:
     """Register an extension for the duration of a block."""
+    if str(extension) in INHERITED:
+        yield
+        return
     with extension.install():
         ACTIVE.append(extension)
         try:

@@ -61,6 +61,16 @@ class VerdictCondition(PlanModel):
     pods: tuple[str, ...]
 
 
+class LoadOptions(PlanModel):
+    """The arguments with which a result's input was loaded; `now` is in ISO 8601."""
+
+    kube_version: str | None = None
+    now: str | None = None
+    expand: bool = False
+    feature_gates: str = ""
+    scheduler_profiles: dict[str, str] = {}
+
+
 class DocumentModel(PlanModel):
     """A whole document. One that was stored without a version is version 1."""
 
@@ -69,12 +79,14 @@ class DocumentModel(PlanModel):
     format_version: Annotated[int, BeforeValidator(supported_version)] = FORMAT_VERSION
     notes: tuple[str, ...] = ()
     conditions: tuple[VerdictCondition, ...] = ()
+    extensions: tuple[str, ...] = ()
+    load_options: LoadOptions | None = None
 
     @model_serializer(mode="wrap")
     def _omit_empty(self, write: SerializerFunctionWrapHandler) -> dict[str, Any]:
         document: dict[str, Any] = write(self)
         # Keys are in camelCase or snake_case, depending on `by_alias`.
-        for name in ("notes", "conditions", *self.omitted_if_empty):
+        for name in ("notes", "conditions", "extensions", "load_options", *self.omitted_if_empty):
             if not getattr(self, name):
                 document.pop(name, None)
                 document.pop(to_camel(name), None)

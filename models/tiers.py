@@ -119,6 +119,11 @@ def sense_of(name: str) -> Literal["max", "min"] | None:
     return "min" if name in _MINIMISED else None
 
 
+def is_built_in_cost(name: str) -> bool:
+    """Whether a tier is minimised and never negative, so that reports can omit it at 0."""
+    return name not in CUSTOM_TIERS and sense_of(name) == "min"
+
+
 def importance(name: str) -> tuple[int, int, int, int]:
     """Return a sort key that merges the tiers of different plans, as when two are compared.
 

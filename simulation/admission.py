@@ -6,11 +6,8 @@ from datetime import datetime
 from typing import Any, Final, TypeVar
 
 from ..framework.events.objects import ObjectStore
-from ..framework.index.group_names import group_name
-from ..models.errors import InputError
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.base import KubeModel
-from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 
@@ -37,18 +34,14 @@ class Admission:
     ----------
     name : str
         The scenario's name, for messages.
-    gates : FeatureGates
     objects : ObjectStore
         The store in which PriorityClasses are looked up.
     now : callable
         Returns the current virtual time.
     """
 
-    def __init__(
-        self, name: str, gates: FeatureGates, objects: ObjectStore, now: Callable[[], datetime]
-    ) -> None:
+    def __init__(self, name: str, objects: ObjectStore, now: Callable[[], datetime]) -> None:
         self._name = name
-        self._groups_enabled = gates.enabled("GenericWorkload")
         self._objects = objects
         self._now = now
         self._classes: PriorityClasses | None = None
@@ -83,7 +76,7 @@ class Admission:
         Raises
         ------
         InputError
-            If it names a group of v1alpha1.
+            If its PriorityClass does not exist.
         """
         spec = self._admitted_spec(pod)
         meta = dict(meta or {})
@@ -148,11 +141,6 @@ class Admission:
 
         Pods of one template thereby share one admitted spec, which makes their equivalence cheap to detect.
         """
-        if self._groups_enabled and _uses_v1alpha1_group(pod):
-            advice = "name a PodGroup in spec.schedulingGroup, or schedule members one by one "
-            advice += "with --feature-gates GenericWorkload=false"
-            text = f"groups of v1alpha1 are not simulated; {advice}"
-            raise InputError(self._name, f"Pod {pod.key}", "spec.workloadRef", text)
         classes = self._priorities()
         admitted = self._by_spec.get(id(pod.spec))
         if admitted is None:
@@ -166,9 +154,3 @@ class Admission:
 def _with_fields_set(part: M, names: Iterable[str]) -> M:
     """Return a part of an object with some fields marked as explicitly set, regardless of their values."""
     return part.model_copy(update={name: getattr(part, name) for name in names})
-
-
-def _uses_v1alpha1_group(pod: Pod) -> bool:
-    """Whether a pod names a v1alpha1 Workload's group, whose members wait for each other in Permit."""
-    name = group_name(pod)
-    return name is not None and bool(name.workload)

@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from ..framework.cycle.preemption import NOT_HELPFUL, preempt
+from ..framework.cycle.preemption import GUARDED, NOT_HELPFUL, preempt
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
 from ..framework.dra.allocation import Allocation
@@ -30,6 +30,8 @@ from .world import World
 _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )
+
+_GUARDED: Final = GUARDED.format(guard="")
 
 #: Outcomes of attempts, as upstream's metric has them.
 SCHEDULED, UNSCHEDULABLE, ERROR = "scheduled", "unschedulable", "error"
@@ -67,6 +69,7 @@ class Effects:
         fallback_keys = world.index.fallback_keys(pod)
         metrics = world.record.metrics
         metrics.attempts[SCHEDULED] += 1
+        metrics.scheduled_after_flush += item.was_flushed
         started = item.initial_attempt if item.initial_attempt is not None else world.clock.now
         seconds_to_bind = (world.clock.now - started) / 1e9
         metrics.observe_binding(item.attempts, seconds_to_bind)
@@ -74,6 +77,7 @@ class Effects:
             world.record.write("Attempt", pod=pod.key, attempt=item.attempts, result=SCHEDULED, node=node)
         if fallback_keys:
             world.record.fallbacks += 1
+            metrics.fallbacks.update(world.index.shapes.criteria_met(pod))
             world.record.write(
                 "Fallback",
                 pod=pod.key,
@@ -178,6 +182,8 @@ class Effects:
     ) -> None:
         """Return a pod to the queue, and write its PodScheduled condition and its nominated `node`."""
         world = self.world
+        world.record.metrics.rejections.update({*plugins, *pending})
+        world.record.metrics.guarded_preemptions += _GUARDED in message
         world.queue.fail(item, plugins, pending)
         pod = world.pod(item.key, item.uid)
         if pod is None or pod.spec.node_name:
@@ -220,6 +226,7 @@ class Effects:
             if not self.disruptions.preempt(
                 victim, preemptor, guarded=self.may_not_violate_pdbs(victim, preemptor)
             ):
+                world.record.metrics.guarded_preemptions += self.may_not_violate_pdbs(victim, preemptor)
                 world.queue.preempting.add(uid)  # in case it was just ungated: its preemption goes on
                 self._preempt_elsewhere(key, uid, tried_nodes)
                 return

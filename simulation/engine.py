@@ -172,13 +172,9 @@ class Simulation:
         old = self.world.objects.get(type(item), item.key)
         if isinstance(item, Pod) and isinstance(old, Pod):
             # A user's change replaces the spec; additions by other components are kept.
-            spec = item.spec.model_copy(
-                update={
-                    "node_name": old.spec.node_name,
-                    "priority": old.spec.priority,
-                    "preemption_policy": old.spec.preemption_policy,
-                }
-            )
+            guard = "allow_disruption_by_priority_greater_than_or_equal"
+            retained = ("node_name", "priority", "preemption_policy", guard)
+            spec = item.spec.model_copy(update={name: getattr(old.spec, name) for name in retained})
             meta = {"labels": item.metadata.labels, "annotations": item.metadata.annotations}
             new = old.model_copy(update={"spec": spec, "metadata": old.metadata.model_copy(update=meta)})
             self.world.change(old, new)

@@ -178,6 +178,14 @@ class GroupScheduler:
         if cycle is None:  # no member is left to place, or there are too few
             return GroupDecision(name, tuple(items.values()), members=(), victims=(), condition=None)
         members = [_member_decision(cluster, member, items) for member in cycle.members(state, pdb_tracker)]
+        world.record.metrics.placements.update(cycle.variant.placement_counts)
+        # A custom plugin may have withheld the nodes that a member needs, so its events retry the member too.
+        variant = cycle.variant
+        if custom := {p.name for p in variant.custom_plugins if p in (*variant.generators, *variant.states)}:
+            has_no_rejector = not (cycle.error or any(m.plugins or m.node for m in members))
+            members = [
+                replace(m, plugins=m.plugins | custom) if m.plugins or has_no_rejector else m for m in members
+            ]
         victims = tuple(
             (cluster.pods[victim].pod, cluster.pods[preemptor].pod) for victim, preemptor in cycle.evictions()
         )

@@ -55,6 +55,10 @@ class Metrics:
         The number of victims of each successful preemption.
     evictions : Counter of (method, response)
         Calls that remove pods.
+    rejections, fallbacks, placements : Counter
+        Failed attempts by plugin, bindings by fallback criterion, and `generated` and `feasible` placements.
+    guarded_preemptions, scheduled_after_flush : int
+        Preemptions that a guard stopped, and pods that were bound when the periodic flush retried them.
     """
 
     attempts: Counter[str] = field(default_factory=Counter)
@@ -63,6 +67,11 @@ class Metrics:
     preemption_attempts: int = 0
     victims: Histogram = field(default_factory=lambda: Histogram(VICTIM_BUCKETS))
     evictions: Counter[tuple[str, str]] = field(default_factory=Counter)
+    rejections: Counter[str] = field(default_factory=Counter)
+    fallbacks: Counter[str] = field(default_factory=Counter)
+    placements: Counter[str] = field(default_factory=Counter)
+    guarded_preemptions: int = 0
+    scheduled_after_flush: int = 0
 
     def observe_binding(self, attempts: int, seconds: float) -> None:
         """Count a pod that was bound."""

@@ -89,7 +89,7 @@ class PodGroups:
 
     def _create_groups(self, key: str) -> None:
         workload = self._world.objects.get(Workload, key)
-        if workload is None:
+        if workload is None or workload.api_version.endswith("/v1alpha1"):  # its pods refer to it directly
             return
         for template in workload.spec.pod_group_templates:
             self._create_from_template(workload, template, None)

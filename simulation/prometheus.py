@@ -45,6 +45,23 @@ def prometheus(runs: Mapping[str, Simulation]) -> str:
     return "\n".join(lines) + "\n"
 
 
+def metric_rows(runs: Mapping[str, Simulation]) -> Iterator[dict[str, object]]:
+    """Yield the samples of `prometheus` as the rows of a table."""
+    for scheduler, run in runs.items():
+        for family in _families(run):
+            for suffix, labels, value in family.samples:
+                text = ",".join(f"{key}={label}" for key, label in labels.items())
+                yield {"scheduler": scheduler, "name": family.name + suffix, "labels": text, "value": value}
+
+
+def _counter(name: str, text: str, counts: int | Mapping[str, int], label: str = "") -> _MetricFamily:
+    if isinstance(counts, int):
+        return _MetricFamily(name, "counter", text, [_Sample("", {}, counts)])
+    return _MetricFamily(
+        name, "counter", text, [_Sample("", {label: k}, n) for k, n in sorted(counts.items())]
+    )
+
+
 def _families(run: Simulation) -> list[_MetricFamily]:
     metrics, queue, record = run.record.metrics, run.world.queue, run.record
     counts = queue.counts
@@ -133,6 +150,26 @@ def _families(run: Simulation) -> list[_MetricFamily]:
             "counter",
             "Hint function calls; pods that are equivalent for a plugin share one call.",
             [_Sample("", {}, counts.evaluations)],
+        ),
+        _counter(
+            "scheduler_pod_scheduled_after_flush_total",
+            "Pods that were scheduled only when the periodic flush retried them.",
+            metrics.scheduled_after_flush,
+        ),
+        _counter("kubestow_rejections_total", "Failed attempts, by plugin.", metrics.rejections, "plugin"),
+        _counter("kubestow_fallbacks_total", "Pods bound after a fallback.", metrics.fallbacks, "criterion"),
+        _counter(
+            "kubestow_guarded_preemptions_total",
+            "Attempts of pods whose preemption a guard stopped.",
+            metrics.guarded_preemptions,
+        ),
+        *(
+            _counter(
+                f"kubestow_placements_{kind}_total",
+                f"The {kind} placements of pod groups.",
+                metrics.placements[kind],
+            )
+            for kind in ("generated", "feasible")
         ),
         _MetricFamily(
             "kubestow_node_hours",

@@ -84,7 +84,7 @@ class World:
         self._pods = self.objects.by_key(Pod)
         self._nodes = self.objects.by_key(Node)
         self._cached_time = (0, scenario.snapshot.now)  # a clock reading and its timestamp
-        self._admission = Admission(scenario.name, self.gates, self.objects, lambda: self.now)
+        self._admission = Admission(scenario.name, self.objects, lambda: self.now)
         self.factory = PodFactory(replace(scenario.snapshot, resource_quotas=()))
         # (`id` of a spec, node) -> (that spec, kept so that its `id` stays valid, the spec with the node set)
         self._bound_specs: dict[tuple[int, str], tuple[PodSpec, PodSpec]] = {}

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 from ..instances.inputs.placements import parse_placements
 from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
+from ..models.extensions import ACTIVE
 from ..models.output_file import write_file
 from ..models.snapshot import Snapshot
 from ..solver.deadline import Deadline
@@ -106,7 +107,8 @@ class ExternalScheduler:
                 write_file(instance, snapshot_json(snapshot))
                 command = [argument.replace("{instance}", str(instance)) for argument in self.command]
             else:
-                write_file(instance, pickle.dumps((sys.path, self.function, pack(snapshot))))
+                rules = [each for each in ACTIVE if each.kind in ("constraint", "tier")]
+                write_file(instance, pickle.dumps((sys.path, self.function, pack((snapshot, rules)))))
                 command = [sys.executable, "-P", "-m", f"{__package__}.external_function", str(timing)]
             start = time.monotonic()
             try:

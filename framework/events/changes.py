@@ -62,6 +62,7 @@ RESOURCES: Final[dict[str, Resource]] = {
     "ResourceClaim": Resource.RESOURCE_CLAIM,
     "ResourceSlice": Resource.RESOURCE_SLICE,
     "DeviceClass": Resource.DEVICE_CLASS,
+    "Workload": Resource.WORKLOAD,
     "PodGroup": Resource.POD_GROUP,
     "CompositePodGroup": Resource.COMPOSITE_POD_GROUP,
 }

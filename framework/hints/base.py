@@ -87,7 +87,8 @@ class HintPlugin:
         """Return the fields of a pending pod that the hint functions read.
 
         The queue evaluates a hint once for all pending pods with equal traits. The result for an update of
-        the pending pod itself may depend on more than its traits.
+        the pending pod itself may depend on more than its traits. A custom plugin that does not override
+        this is evaluated for each pod.
         """
         return ()
 

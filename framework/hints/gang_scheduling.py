@@ -12,7 +12,7 @@ from typing import ClassVar
 from ...models.kubernetes.config import PluginArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, Workload
 from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
 from ..events.objects import ObjectStore
@@ -40,6 +40,7 @@ class GangScheduling(HintPlugin):
             Registration(ClusterEvent(Resource.ASSIGNED_POD, Action.ADD), self._after_pod),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.ADD), self._after_group_added),
             Registration(ClusterEvent(Resource.POD_GROUP, Action.UPDATE), self._after_group_updated),
+            Registration(ClusterEvent(Resource.WORKLOAD, Action.ADD | Action.UPDATE), self._after_workload),
             *((composite_added,) if self._trees.enabled else ()),  # only if the gates allow trees
         )
 
@@ -57,6 +58,12 @@ class GangScheduling(HintPlugin):
         if isinstance(unit, TreeName) and self._trees.unit_of_group(name) == unit:
             return queue("a pod was added to the same group hierarchy")
         return skip("the added pod is not in the same group")
+
+    def _after_workload(self, pod: Pod, old: Workload | None, new: Workload) -> QueueingHint:
+        name = group_name(pod)
+        if name is not None and (name.namespace, name.workload) == (new.namespace, new.name):
+            return queue("the pod's Workload was created or changed")
+        return skip("another Workload")
 
     def _after_group_added(self, pod: Pod, old: PodGroup | None, new: PodGroup) -> QueueingHint:
         if _is_member(pod, new):

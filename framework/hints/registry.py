@@ -61,6 +61,9 @@ GROUP_HINTS: Final[dict[str, type[HintPlugin]]] = by_name("GROUP_HINTS", (GangSc
 TopologyPlacementGenerator registers no events, so every event requeues the pods it rejects.
 """
 
+CUSTOM_HINTS: Final[dict[str, type[HintPlugin]]] = {}
+"""The hints of users' constraints and placement plugins."""
+
 
 def check_hints(plugins: Mapping[str, PluginEntry], hints: Mapping[str, type[HintPlugin]]) -> None:
     """Check that exactly the plugins whose entries declare hints have them.
@@ -140,6 +143,8 @@ class HintMap:
             for name, model in GROUP_HINTS.items():
                 if gates.enabled(name):
                     self._add(model(objects, gates, profile.args(name)))
+        for name, model in CUSTOM_HINTS.items():
+            self._add(model(objects, gates, profile.args(name)))
 
     def _add(self, plugin: HintPlugin) -> None:
         self._plugins[plugin.name] = plugin
@@ -177,8 +182,12 @@ class HintMap:
         return any(matches(item.event, event) for item in self._registered.get(plugin, ()))
 
     def registers(self, event: ClusterEvent) -> bool:
-        """Whether any plugin registered exactly this event; wildcard registrations do not count."""
-        return any(item.event == event for items in self._registered.values() for item in items)
+        """Whether any plugin registered this event for its own resource; wildcards do not count."""
+        return any(
+            item.event.resource is event.resource and matches(item.event, event)
+            for items in self._registered.values()
+            for item in items
+        )
 
     def plugin(self, name: str) -> HintPlugin | None:
         """Return a plugin's hints; None for one that has none."""

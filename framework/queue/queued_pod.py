@@ -33,6 +33,8 @@ class QueuedPod:
         The plugins that rejected the last attempt; those that answered Pending are in the second.
     gating_plugin : str
         The plugin whose PreEnqueue rejects it; empty if there is none.
+    was_flushed : bool
+        Whether the periodic flush, not an event, caused its next or current attempt.
     expiration : int or None
         The cached end of its backoff.
     traits : dict
@@ -60,6 +62,7 @@ class QueuedPod:
     expiration: int | None = None
     traits: dict[str, Hashable] = field(default_factory=dict)
     traits_of: Pod | None = None
+    was_flushed: bool = False
     key: str = field(init=False)
     uid: str = field(init=False)
     scheduler: str = field(init=False)

@@ -313,6 +313,7 @@ class SchedulingQueue:
     def _restart_waiting_time(self, item: QueuedPod) -> None:
         """Stamp a pod as queued now, which also restarts its backoff."""
         self._sequence += 1
+        item.was_flushed = False
         item.timestamp = self.clock.now
         item.sequence = self._sequence
         item.expiration = None
@@ -383,6 +384,8 @@ class SchedulingQueue:
         old = self._transitions.unschedulable.older_than(self.clock.now - self.max_in_unschedulable)
         if old:
             self.move_all(Occurrence(events.UNSCHEDULABLE_TIMEOUT, None, None), old)
+        for item in old:
+            item.was_flushed = not item.gated
 
     def pass_time(self) -> None:
         """Offer the passing of time to the pods that wait for it (KEP-3990)."""

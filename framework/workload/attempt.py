@@ -8,11 +8,15 @@ Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler sc
 """
 
 from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ...models.errors import ExtensionError
 from ..cycle.cycle import Cycle, apply, find_node
 from ..cycle.runtime import framework_for
+from ..definitions.status import Status
+from .interfaces import PlacementState
 from .placement import Placement, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
@@ -100,12 +104,10 @@ def try_placement(
 ) -> PlacementAttempt:
     """Try a group in a placement; the state is left as it was."""
     trial = state.copy()
-    rejection = assume_on_plugins(variant, trial, info, placement)
-    if rejection:
-        return PlacementAttempt(placement, (), rejection)
-    cycles = _with_devices(place_members(variant, trial, info, placement, pdb_tracker), placement)
-    for plugin in reversed(variant.states):
-        plugin.revert_placement(trial, info, placement)
+    with assume_on_plugins(variant, trial, info, placement) as rejection:
+        if rejection:
+            return PlacementAttempt(placement, (), rejection)
+        cycles = _with_devices(place_members(variant, trial, info, placement, pdb_tracker), placement)
     if cycles and cycles[-1].error:
         text = f"failed to schedule other pod from a pod group: {cycles[-1].error}"
         return PlacementAttempt(placement, cycles, text, error=True)
@@ -125,14 +127,31 @@ def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle,
     return tuple(done)
 
 
+@contextmanager
 def assume_on_plugins(
     variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, placement: Placement
-) -> str:
-    """Call `assume_placement` on the state plugins; return the failure message, or an empty string."""
-    for k, plugin in enumerate(variant.states):
-        status = plugin.assume_placement(state, info, placement)
-        if not status.ok:
-            for earlier in reversed(variant.states[:k]):
-                earlier.revert_placement(state, info, placement)
-            return status.message
-    return ""
+) -> Iterator[str]:
+    """Assume a placement for a block, and always revert it. Yield why it is rejected, if it is."""
+
+    def revert(plugin: PlacementState) -> None:
+        if failure := _failure(plugin, plugin.revert_placement(state, info, placement)):
+            raise ExtensionError(f"placement plugin {plugin.name}: revert_placement failed: {failure}")
+
+    with ExitStack() as stack:
+        rejection = ""
+        for plugin in variant.states:
+            if rejection := _failure(plugin, plugin.assume_placement(state, info, placement)):
+                break
+            stack.callback(revert, plugin)
+        yield rejection
+
+
+def _failure(plugin: PlacementState, status: object) -> str:
+    """Return the message of a failed `assume_placement` or `revert_placement`; empty for success."""
+    if status is None:
+        return ""
+    if not isinstance(status, Status):
+        raise ExtensionError(
+            f"placement plugin {plugin.name}: assume and revert must return a Status or None"
+        )
+    return "" if status.ok else status.message or f"{plugin.name} rejected the placement"

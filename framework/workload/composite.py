@@ -105,6 +105,7 @@ class TreeWalk:
             return SubtreeOutcome(
                 info, None, rejection_reason=placements.message, error=placements.code is Code.ERROR
             )
+        self._variant.placement_counts["generated"] += len(placements)
         if isinstance(group, Composite):
             return self._composite(state, group, info, placements)
         return self._pod_group(state, info, placements)
@@ -119,6 +120,7 @@ class TreeWalk:
             return SubtreeOutcome(
                 info, failed.placement, failed.cycles, rejection_reason=failed.rejection_reason, error=True
             )
+        self._variant.placement_counts["feasible"] += len(attempts)
         if attempts:
             chosen = self._best(state, info, attempts)
             return SubtreeOutcome(info, chosen.placement, chosen.cycles)
@@ -162,6 +164,7 @@ class TreeWalk:
                 candidates.append(Candidate(placement, outcome.assignment))
                 if len(candidates) >= max_feasible:
                     break
+        self._variant.placement_counts["feasible"] += len(candidates)
         if not candidates:
             return replace(
                 outcomes[0],

@@ -18,7 +18,7 @@ from ..cycle.cycle import Cycle, apply, fill_in_details
 from ..cycle.runtime import framework_for
 from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
-from .attempt import PlacementAttempt, place_members
+from .attempt import PlacementAttempt, assume_on_plugins, place_members
 from .composite import SubtreeOutcome, TreeWalk
 from .outcome import MemberOutcome
 from .placement import Assignment, Placement, current_group_info
@@ -180,14 +180,17 @@ class _MemberOutcomes:
         if node.placement is not None:
             steps = place_members(cycle.variant, state, node.info, node.placement, self._pdb_tracker)
             # Stop with the shorter of the two: members that the attempt did not reach are reported below.
-            for member_cycle, attempted in zip(steps, node.cycles, strict=False):
-                reported += 1
-                fill_in_details(framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle)
-                message = member_cycle.message(cycle.variant.cluster.n_nodes)
-                with_devices = replace(member_cycle, allocations=attempted.allocations)
-                yield _member_outcome(
-                    cycle, with_devices, message, rejection_reason, key, node.placement.name
-                )
+            with assume_on_plugins(cycle.variant, state, node.info, node.placement):
+                for attempted, member_cycle in zip(node.cycles, steps, strict=False):
+                    reported += 1
+                    fill_in_details(
+                        framework_for(cycle.variant.cluster, member_cycle.pod), state, member_cycle
+                    )
+                    message = member_cycle.message(cycle.variant.cluster.n_nodes)
+                    with_devices = replace(member_cycle, allocations=attempted.allocations)
+                    yield _member_outcome(
+                        cycle, with_devices, message, rejection_reason, key, node.placement.name
+                    )
         for i in node.info.pods[reported:]:
             yield _member_outcome(cycle, Cycle(i), "", rejection_reason, key)
 

@@ -42,11 +42,11 @@ class PlacementState(PlacementPlugin):
     """Assumes and reverts a placement in the cluster state."""
 
     @abstractmethod
-    def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
-        """Change the state; a failure changes nothing and rules out the placement."""
+    def assume_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status | None:
+        """Change the state; a failure changes nothing and rules out the placement. None is success."""
 
     @abstractmethod
-    def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status:
+    def revert_placement(self, state: "State", info: PodGroupInfo, placement: Placement) -> Status | None:
         """Undo the changes of `assume_placement`."""
 
 
@@ -68,3 +68,7 @@ class PlacementScorer(PlacementPlugin):
     def normalize_scores(self, scores: Sequence[float]) -> Sequence[float]:
         """Bring the scores of all placements onto one scale."""
         return scores
+
+
+CUSTOM_PLACEMENT_PLUGINS: dict[str, type[PlacementPlugin]] = {}
+"""The plugins of `kubestow.placement_plugin`, which every variant runs after its built-in ones."""

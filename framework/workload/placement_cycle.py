@@ -75,9 +75,9 @@ class PlacedCycle(GroupCycle):
         if self.attempt is not None:
             trial = state.copy()
             placement = self.attempt.placement
-            assume_failure = assume_on_plugins(self.variant, trial, self.info, placement)
-            if not assume_failure:
-                for member_cycle in place_members(self.variant, trial, self.info, placement, pdb_tracker):
+            with assume_on_plugins(self.variant, trial, self.info, placement) as rejection:
+                cycles = place_members(self.variant, trial, self.info, placement, pdb_tracker)
+                for member_cycle in () if rejection else cycles:
                     n_tried += 1
                     fill_in_details(
                         framework_for(self.variant.cluster, member_cycle.pod), trial, member_cycle
@@ -191,6 +191,7 @@ def place_group(
     if isinstance(placements, Status):
         return PlacedCycle(variant, info, placements.message, error=placements.code is Code.ERROR)
     attempts = feasible_attempts(variant, state, info, placements, pdb_tracker)
+    variant.placement_counts.update(generated=len(placements), feasible=sum(not a.error for a in attempts))
     if not attempts:
         first = try_placement(variant, state, info, placements[0], pdb_tracker)
         return _rejected(variant, state, info, first, len(placements), pdb_tracker)
@@ -206,12 +207,9 @@ def generate(
     variant: WorkloadCycleVariant, state: "State", info: PodGroupInfo, within: Placement
 ) -> Sequence[Placement] | Status:
     """Return the placements of a group in a part of the cluster; a `Status` if there is none."""
-    placements: Sequence[Placement] = (Placement("", within.nodes),)
-    for generator in variant.generators:
-        parts = generator.generate_placements(state, info, placements)
-        if isinstance(parts, Status):
-            return parts
-        placements = parts
+    placements = variant.generate(state, info, within.nodes)
+    if isinstance(placements, Status):
+        return placements
     nominated = [state.nominated[i] for i in info.pods if i in state.nominated]
     # The placement in which members are nominated comes first; the others keep their order.
     return sorted(placements, key=lambda placement: not any(placement.nodes[n] for n in nominated))

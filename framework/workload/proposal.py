@@ -5,6 +5,7 @@ and an *assignment* maps members to nodes in it.
 """
 
 from collections.abc import Sequence
+from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
 from ..rules.groups import Group
@@ -46,7 +47,11 @@ class Proposal(WorkloadCycleVariant):
 
     def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
         """Return the candidate with the highest `rank`; the first, which has the smallest name, on ties."""
-        ranks = [self.rank(state, info, candidate) for candidate in candidates]
+        totals = self.totals(state, info, candidates)  # normalised together, unlike in `rank`
+        ranks = [
+            (*self.rank(state, info, each)[:-1], total)
+            for each, total in zip(candidates, totals, strict=True)
+        ]
         return candidates[ranks.index(max(ranks))]
 
     def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
@@ -54,7 +59,7 @@ class Proposal(WorkloadCycleVariant):
         desired_met = 0
         if info.group.desired_count is not None:
             desired_met = self._desired_met(info, max_fitting(self.cluster, state, info, placement))
-        total = 0.0
+        total = inf if self.custom_plugins else 0.0  # they may normalise their scores
         for scorer in self.scorers:
             total += scorer.weight * scorer.highest_score(state, info, placement)
         return len(info.pods), desired_met, total
@@ -67,7 +72,7 @@ class Proposal(WorkloadCycleVariant):
             desired_met = self._desired_met(
                 info, pods_fitting(self.cluster, state, info, placement, assignment)
             )
-        (total,) = self.totals(state, info, (candidate,))
+        total = 0.0 if self.custom_plugins else self.totals(state, info, (candidate,))[0]
         return len(assignment), desired_met, total
 
     def _desired_met(self, info: PodGroupInfo, fitting: int) -> int:

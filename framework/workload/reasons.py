@@ -48,7 +48,10 @@ def _reason(cluster: "Cluster", cycle: GroupCycle, member: MemberOutcome) -> Rea
     if member_cycle.error:
         return member_cycle.error, (names.GANG_SCHEDULING,)
     if member.has_group_message:
-        generators = cycle.variant.generators if cycle.constrained else ()
+        variant = cycle.variant
+        generators = (
+            each for each in variant.generators if cycle.constrained or each in variant.custom_plugins
+        )
         return message, (names.GANG_SCHEDULING, *(generator.name for generator in generators))
     result = member_cycle.result
     if result is None:

@@ -27,7 +27,7 @@ class V1_37(WorkloadCycleVariant):
     preempts: ClassVar[bool] = True
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer], percentage: int) -> None:
-        super().__init__(cluster, (TopologyPlacementGenerator(cluster),), (), scorers)
+        super().__init__(cluster, (TopologyPlacementGenerator(cluster), *scorers))
         self._percentage = percentage
 
     def applies(self, group: Group) -> bool:

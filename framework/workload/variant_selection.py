@@ -11,7 +11,7 @@ from ..definitions import names, workload_cycles
 from ..index.caches import Dependency, cached
 from .bin_packing import PlacementBinPacking
 from .dra_test import DRATestPlugin
-from .interfaces import PlacementGenerator, PlacementScorer, PlacementState
+from .interfaces import PlacementScorer
 from .pod_count import PlacementPodCountScorer
 from .proposal import Proposal
 from .scores import NodeResourcesFitOfPlacement, PodGroupPodsCount
@@ -55,12 +55,7 @@ def _proposal(cluster: "Cluster", scheduler: str) -> Proposal:
     args = cast("GangSchedulingArgs", cluster.profiles[scheduler].args(names.GANG_SCHEDULING))
     kinds = (DRATestPlugin, PlacementBinPacking, PlacementPodCountScorer)
     chosen = [kind(cluster) for kind in kinds if kind.name in args.placement_plugins]
-    return Proposal(
-        cluster,
-        (TopologyPlacement(cluster), *(p for p in chosen if isinstance(p, PlacementGenerator))),
-        [p for p in chosen if isinstance(p, PlacementState)],
-        [p for p in chosen if isinstance(p, PlacementScorer)],
-    )
+    return Proposal(cluster, (TopologyPlacement(cluster), *chosen))
 
 
 def _scorers(cluster: "Cluster", scheduler: str) -> tuple[PlacementScorer, ...]:

@@ -10,14 +10,27 @@ Sources: KEP-5732; kube-scheduler schedule_one_podgroup.go (1.36 and later).
 """
 
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
-from math import inf
+from dataclasses import dataclass, replace
+from math import inf, isnan
+from numbers import Real
 from typing import TYPE_CHECKING, ClassVar
 
+import numpy as np
+
+from ...models.errors import ExtensionError
+from ..definitions.arrays import Bools
+from ..definitions.status import Code, Status
 from ..rules.groups import Group
 from .feasible import why_infeasible
-from .interfaces import PlacementGenerator, PlacementScorer, PlacementState
+from .interfaces import (
+    CUSTOM_PLACEMENT_PLUGINS,
+    PlacementGenerator,
+    PlacementPlugin,
+    PlacementScorer,
+    PlacementState,
+)
 from .placement import Assignment, Placement, PodGroupInfo
 
 if TYPE_CHECKING:
@@ -41,21 +54,34 @@ Rank = tuple[float, ...]
 
 
 class WorkloadCycleVariant(ABC):
-    """A variant of the workload cycle, for one profile of one cluster."""
+    """A variant of the workload cycle, for one profile of one cluster.
+
+    `placement_counts` has the placements that its cycles have `generated` and found `feasible`, apart from
+    those of preemption.
+    """
 
     preempts: ClassVar[bool]
 
-    def __init__(
-        self,
-        cluster: "Cluster",
-        generators: Sequence[PlacementGenerator],
-        states: Sequence[PlacementState],
-        scorers: Sequence[PlacementScorer],
-    ) -> None:
+    def __init__(self, cluster: "Cluster", built_in: Sequence[PlacementPlugin]) -> None:
         self.cluster = cluster
-        self.generators = tuple(generators)
-        self.states = tuple(states)
-        self.scorers = tuple(scorers)
+        self.custom_plugins = tuple(plugin(cluster) for plugin in CUSTOM_PLACEMENT_PLUGINS.values())
+        plugins = (*built_in, *self.custom_plugins)
+        self.generators = tuple(p for p in plugins if isinstance(p, PlacementGenerator))
+        self.states = tuple(p for p in plugins if isinstance(p, PlacementState))
+        self.scorers = tuple(p for p in plugins if isinstance(p, PlacementScorer))
+        self.placement_counts: Counter[str] = Counter()
+
+    def generate(self, state: "State", info: PodGroupInfo, nodes: Bools) -> Sequence[Placement] | Status:
+        """Let each generator divide the placements of the one before; a `Status` if none is left."""
+        placements: Sequence[Placement] = (Placement("", nodes),)
+        for generator in self.generators:
+            parts = generator.generate_placements(state, info, placements)
+            if not isinstance(parts, Status) and generator in self.custom_plugins:
+                parts = _within_parents(generator.name, parts, placements)
+            if isinstance(parts, Status):
+                return parts
+            placements = parts
+        return placements
 
     @abstractmethod
     def applies(self, group: Group) -> bool:
@@ -109,10 +135,40 @@ class WorkloadCycleVariant(ABC):
         by_candidate: list[dict[str, float]] = [{} for _ in candidates]
         for scorer in self.scorers:
             raw = [scorer.score_placement(state, info, c.placement, c.assignment) for c in candidates]
+            if not all(map(_is_number, raw)):
+                raise ExtensionError(f"placement plugin {scorer.name}: score_placement must return a number")
             for scores, score in zip(by_candidate, scorer.normalize_scores(raw), strict=True):
-                scores[scorer.name] = scorer.weight * score
+                scores[scorer.name] = scorer.weight * (
+                    score.item() if isinstance(score, np.generic) else score
+                )
         return by_candidate
 
     def totals(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> list[float]:
         """Return the weighted sum of the scores of each candidate."""
         return [sum(scores.values(), 0.0) for scores in self.scores(state, info, candidates)]
+
+
+def _is_number(score: object) -> bool:
+    return isinstance(score, Real | np.bool_) and not isnan(score)
+
+
+def _within_parents(name: str, parts: object, parents: Sequence[Placement]) -> Sequence[Placement] | Status:
+    """Intersect a custom generator's placements with their parents, to keep earlier constraints."""
+    masks = np.array([parent.nodes for parent in parents])
+    placements = []
+    for part in parts if isinstance(parts, Sequence) else [None]:
+        nodes = np.asarray(part.nodes if isinstance(part, Placement) else ())
+        if part is None or nodes.shape != masks[0].shape or nodes.dtype != np.bool_:
+            raise ExtensionError(
+                f"placement plugin {name}: generate_placements must return a list of Placements, "
+                "whose nodes are a Boolean mask of all nodes"
+            )
+        overlap = masks[:, nodes]
+        if nodes.any() and overlap.all(axis=1).any():
+            placements.append(replace(part, name=str(part.name), nodes=nodes))
+        else:
+            placements += [
+                replace(part, name=f"{parents[k].name}/{part.name}", nodes=nodes & masks[k])
+                for k in np.flatnonzero(overlap.any(axis=1)).tolist()
+            ]
+    return placements or Status(Code.UNSCHEDULABLE, name, (f"no placement: {name} generated none",))

@@ -18,6 +18,7 @@ NAMES: Final = (
     "autoscaler-is-down",
     "balloons-make-room",
     "a-matching-node-comes",
+    "unrelated-node-updates",
     "a-driver-prepares-a-claim",
     "guarded-service",
     "guarded-training-job",

@@ -68,7 +68,7 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
     `priority`, `preemptionPolicy` and, for a pod, KEP-4664's `allowDisruptionByPriorityGreaterThanOrEqual`
     come from its class, or else the global default. Without a class a pod has priority 0, and a group without
     a priority takes that of its pods. Fields that are already set are kept, since changing a class does not
-    change existing pods.
+    change existing pods. A new pod, however, cannot choose its own guard.
 
     Raises
     ------
@@ -88,9 +88,13 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
         change["preemption_policy"] = (
             priority_class.preemption_policy if priority_class else "PreemptLowerPriority"
         )
-    if isinstance(item, Pod) and priority_class is not None:
-        guard = priority_class.allow_disruption_by_priority_greater_than_or_equal
-        if item.spec.allow_disruption_by_priority_greater_than_or_equal is None and guard is not None:
+    if isinstance(item, Pod):
+        guard = priority_class.allow_disruption_by_priority_greater_than_or_equal if priority_class else None
+        stated = item.spec.allow_disruption_by_priority_greater_than_or_equal
+        is_new = not item.spec.node_name and (
+            spec.priority is None or (priority_class and not item.metadata.uid)
+        )
+        if stated != guard and (stated is None or is_new):
             change["allow_disruption_by_priority_greater_than_or_equal"] = guard
     return item.model_copy(update={"spec": spec.model_copy(update=change)}) if change else item
 

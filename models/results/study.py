@@ -16,13 +16,13 @@ ERROR: Final = "ERROR"
 
 
 class StudiedTier(SparseModel):
-    """One tier of one instance; `gap` is how far the value is from the bound."""
+    """One tier of one instance; `gap` is how far the value is from the bound. A custom tier may lack both."""
 
     name: str
     sense: Sense
     optimal: int
-    bound: int
-    gap: int
+    bound: int | None
+    gap: int | None
     proven: bool
     greedy: int
     given: int | None = None
@@ -35,7 +35,8 @@ class StudiedInstance(SparseModel):
 
     `first_difference` is the first tier in which they differ. `admissible` is false if the result is a greedy
     outcome that is not a valid plan. `interrupted` is true after Ctrl-C. An instance that could not be read
-    or solved has status ERROR, a message in `error`, and zeros.
+    or solved has status ERROR, a message in `error`, and zeros. `knobs` are the generator's parameters that
+    vary in the study.
     """
 
     instance: str
@@ -51,8 +52,9 @@ class StudiedInstance(SparseModel):
     tiers: tuple[StudiedTier, ...]
     error: str | None = None
     given_admissible: bool | None = None
+    knobs: dict[str, int | float | str] | None = None
 
-    omitted_if_none = ("given_admissible",)
+    omitted_if_none = ("given_admissible", "knobs")
 
     @classmethod
     def failed(cls, instance: str, error: str) -> StudiedInstance:

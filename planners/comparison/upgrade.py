@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...models.plan import ChangedPod, ChangedTier, PodChange, Upgrade
 from ...models.progress import ignore_progress
-from ...models.tiers import importance
+from ...models.tiers import importance, in_order
 from ...solver.api import solve_greedy_round
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def _tiers(before: Plan, after: Plan) -> tuple[ChangedTier, ...]:
             before=old[name].value if name in old else 0,
             after=new[name].value if name in new else 0,
         )
-        for name in sorted(dict.fromkeys((*new, *old)), key=importance)
+        for name in in_order(sorted(dict.fromkeys((*new, *old)), key=importance))
     )
 
 

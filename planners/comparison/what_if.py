@@ -29,7 +29,7 @@ from ...models.results.what_if import (
     WhatIfScenario,
     WhatIfTier,
 )
-from ...models.tiers import importance
+from ...models.tiers import importance, in_order
 from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
 from ..assumptions import of_changes
@@ -278,7 +278,7 @@ def _paired_tiers(before: Round, after: Round) -> tuple[WhatIfTier, ...]:
     senses = {tier.name: tier.sense for tier in (*after.optimal.tiers, *before.optimal.tiers)}
     return tuple(
         WhatIfTier(name=name, sense=senses[name], before=old.get(name), after=new.get(name))
-        for name in sorted(senses, key=importance)
+        for name in in_order(sorted(senses, key=importance))
     )
 
 

@@ -12,7 +12,7 @@ function tiersOf(row) {
     element(
       "li",
       {},
-      `${tier.name}: optimal ${tier.optimal}, bound ${tier.bound}, gap ${tier.gap}, greedy ${tier.greedy}${tier.proven ? ", proven" : ""}`,
+      `${tier.name}: optimal ${tier.optimal}, bound ${tier.bound ?? "none"}, gap ${tier.gap ?? "unknown"}, greedy ${tier.greedy}${tier.proven ? ", proven" : ""}`,
     ),
   );
   return element(
@@ -32,8 +32,8 @@ const showRows = table(
     { title: "greedy differs in", cell: (row) => row.firstDifference ?? "" },
     { title: "optimal", number: true, cell: value((tier) => tier.optimal) },
     { title: "greedy", number: true, cell: value((tier) => tier.greedy) },
-    { title: "bound", number: true, cell: value((tier) => tier.bound) },
-    { title: "gap", number: true, cell: value((tier) => tier.gap) },
+    { title: "bound", number: true, cell: value((tier) => tier.bound ?? "") },
+    { title: "gap", number: true, cell: value((tier) => tier.gap ?? "") },
     { title: "seconds", number: true, cell: (row) => seconds(row.seconds) },
     { title: "greedy's", number: true, cell: (row) => seconds(row.greedySeconds) },
     {

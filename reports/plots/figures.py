@@ -177,22 +177,23 @@ def progress(rows: Sequence[Mapping[str, Any]]) -> Figure:
 
 
 def gaps(study: Study) -> Figure:
-    """Plot both schedulers' gaps to the bound in the first tier that differs."""
-    rows = [
-        (item.instance, tier)
-        for item in study.instances
-        for tier in item.tiers
-        if tier.name == item.first_difference
-    ]
+    """Plot each scheduler's gap to the bound, or else to the best value, in the first tier that differs."""
+    rows = []
+    for item in study.instances:
+        differing = [t for t in item.tiers if t.greedy != t.optimal or t.given not in (None, t.optimal)]
+        rows += [(item.instance, tier) for tier in differing[:1]]
     figure = new_figure(width=6.5, height=1.0 + 0.3 * max(1, len(rows)))
     axes = figure.add_subplot()
     if not rows:
         axes.set_title("The schedulers agree on every instance")
         axes.set_axis_off()
         return figure
-    for offset, name in ((-0.2, "optimal"), (0.2, "greedy")):
-        values = [abs(tier.bound - (tier.optimal if name == "optimal" else tier.greedy)) for _, tier in rows]
-        axes.barh([k + offset for k in range(len(rows))], values, 0.4, color=_COLOURS[name], label=name)
+    names = ["optimal", "greedy", *(["given"] if all(t.given is not None for _, t in rows) else [])]
+    height = 0.8 / len(names)
+    for number, name in enumerate(names):
+        values = [abs((t.optimal if t.bound is None else t.bound) - getattr(t, name)) for _, t in rows]
+        offsets = [k + (number - (len(names) - 1) / 2) * height for k in range(len(rows))]
+        axes.barh(offsets, values, height, color=_COLOURS.get(name), label=name)
     axes.set_yticks(range(len(rows)), [f"{instance}\n{tier.name}" for instance, tier in rows], fontsize=7)
     axes.invert_yaxis()
     axes.set_xlabel("gap to the bound")

@@ -119,7 +119,8 @@ def study_csv(study: Study) -> str:
 
 def _row(item: StudiedInstance, wide: bool) -> tuple[str, ...]:
     tier = _shown_tier(item)
-    values = ("", "", "") if tier is None else (str(tier.optimal), str(tier.greedy), str(tier.bound))
+    numbers = (None, None, None) if tier is None else (tier.optimal, tier.greedy, tier.bound)
+    values = ["" if number is None else str(number) for number in numbers]
     if item.status == ERROR:
         empty_cells = [""] * (9 if wide else 7)  # all columns between the instance and the remarks
         return (item.instance, *empty_cells, f"failed: {item.error}")

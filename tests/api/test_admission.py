@@ -17,7 +17,7 @@ RANKS = {
         (7, "PreemptLowerPriority", None),
     ),
     "explicit preemption policy": ([DEFAULT_CLASS, POD.of_class("usual").never()], (10, "Never", None)),
-    "explicit guard": ([HIGH, POD.of_class("high").guard(5)], (900, "PreemptLowerPriority", 5)),
+    "explicit guard": ([HIGH, POD.of_class("high").guard(5)], (900, "PreemptLowerPriority", 950)),
     "system priority class": (
         [POD.of_class("system-node-critical")],
         (2_000_001_000, "PreemptLowerPriority", None),

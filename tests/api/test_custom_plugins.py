@@ -1,31 +1,20 @@
 """Custom plugins and families may read labels that no selector reads."""
 
-import re
-
 import numpy as np
 import pytest
-from support.paths import ROOT
+from support.docs.extensions import EXAMPLE
 
 import kubestow as ks
 from kubestow.framework.plugins.base import Scope, ScorePlugin
 
 
-@pytest.fixture(scope="module")
-def example():
-    """The names that the custom constraint in docs/python.md defines."""
-    blocks = re.findall(r"```python\n(.*?)```", (ROOT / "docs/python.md").read_text(), re.S)
-    names = {}
-    exec(next(block for block in blocks if "class PowerFeed" in block), names)
-    return names
-
-
 @pytest.mark.parametrize("schedule", [ks.greedy, lambda cluster: ks.solve(cluster, workers=1, work_limit=10)])
-def test_custom_constraint_separates_pods_that_differ_only_in_its_label(example, schedule):
+def test_custom_constraint_separates_pods_that_differ_only_in_its_label(schedule):
     cluster = ks.cluster(
-        ks.node("a", cpu="16").label({example["FEED"]: "left"}),
+        ks.node("a", cpu="16").label(feed="left"),
         [ks.pod(app).label(app=app).req(cpu="1").times(3) for app in ("cache", "database", "web")],
     )
-    with ks.constraint(example["PowerFeed"], example["POWER"]):
+    with ks.constraint(EXAMPLE.PowerFeed, EXAMPLE.POWER):
         placed = schedule(cluster).placed
     assert len(placed) == 8
     assert sum("database" in key for key in placed) == 2

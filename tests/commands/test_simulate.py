@@ -113,12 +113,6 @@ def test_folder_of_scenarios_is_rejected(tmp_path):
         pytest.param(None, "no such file", id="missing file"),
         pytest.param("kind: Scenario", "duration: required", id="incomplete scenario"),
         pytest.param("[", "YAML", id="no YAML"),
-        pytest.param(
-            "{kind: Scenario, duration: 1m, cluster: {objects: [{apiVersion: v1, kind: Pod, "
-            "metadata: {name: p}, spec: {workloadRef: {name: w, podGroup: g}, containers: [{name: m}]}}]}}",
-            "spec.workloadRef: groups of v1alpha1 are not simulated",
-            id="a group of v1alpha1",
-        ),
     ],
 )
 def test_bad_input_is_one_line_and_exit_2(tmp_path, content, message):

@@ -14,7 +14,6 @@ from support.builders.core import pod as build_pod
 from support.runners.simulation import Run, overfull, scenario
 from support.sweeps import few_or_all
 
-from kubestow.models.errors import InputError
 from kubestow.models.inputs.scenario import SECOND, Cordon, Delete, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.scheduling import PodGroup
@@ -178,11 +177,20 @@ def test_members_are_plain_pods_without_feature_gate(tmp_path):
     assert bind_times(result, "a", "b") == [5, 5]
 
 
-def test_groups_of_v1alpha1_are_refused_by_name(tmp_path):
-    spec = {"workloadRef": {"name": "w", "podGroup": "g"}, "containers": containers(cpu=2)}
-    old = manifest("v1", "Pod", "a", spec=spec)
-    with pytest.raises(InputError, match=r"Pod default/a: spec\.workloadRef: groups of v1alpha1"):
-        run(tmp_path, node("n-0"), at(5, old))
+@BOTH
+@pytest.mark.parametrize("version", [KubeVersion.V1_35, KubeVersion.V1_36, KubeVersion.V1_37])
+@pytest.mark.parametrize("workload_time, start", [(1, 10), (20, 20)])
+def test_v1alpha1_gang_waits_for_its_members_and_workload(tmp_path, scheduler, version, workload_time, start):
+    templates = [{"name": "g", "policy": {"gang": {"minCount": 2}}}]
+    parent = manifest("scheduling.k8s.io/v1alpha1", "Workload", "w", spec={"podGroups": templates})
+
+    def member(name, replica):
+        reference = {"name": "w", "podGroup": "g", "podGroupReplicaKey": replica}
+        return manifest("v1", "Pod", name, spec={"workloadRef": reference, "containers": containers(cpu=1)})
+
+    events = at(workload_time, parent), at(5, member("a", "x") + member("c", "y")), at(10, member("b", "x"))
+    result = run(tmp_path, node("n-0"), *events, scheduler=scheduler, version=version)
+    assert bind_times(result, "a", "b", "c") == [start, start, None]
 
 
 def job(**spec):

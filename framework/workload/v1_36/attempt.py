@@ -23,7 +23,9 @@ from typing import TYPE_CHECKING
 from ...cycle.cycle import Cycle, find_node, run_post_filter
 from ...cycle.runtime import framework_for
 from ...definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
+from ..attempt import assume_on_plugins
 from ..placement import Placement, PodGroupInfo
+from .variant import BY_PLACEMENT
 
 if TYPE_CHECKING:
     from ...cycle.pdb_tracker import PdbTracker
@@ -93,9 +95,10 @@ class PlacementOutcome(ABC):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SimulatedOutcome(PlacementOutcome):
-    """The outcome of a group in a placement, member by member."""
+    """The outcome of a group in a placement, member by member; `rejection` says why it was not assumed."""
 
     attempts: tuple[MemberAttempt, ...]
+    rejection: str = ""
 
     @property
     def assignment(self) -> dict[int, int]:
@@ -175,7 +178,10 @@ def place_members(
             continue
         n_scheduled += 1
         pdb_tracker.count_evictions(cycle.victims)
-        yield MemberAttempt(cycle, Permit.SUCCESS if n_scheduled >= info.group.quorum else Permit.WAIT)
+        reported = cycle
+        if placement.allocations and n_scheduled == len(info.scheduled) + 1:  # the first member binds them
+            reported = replace(cycle, allocations={**placement.allocations, **cycle.allocations})
+        yield MemberAttempt(reported, Permit.SUCCESS if n_scheduled >= info.group.quorum else Permit.WAIT)
         for j in nominees_displaced_by(trial, cycle):
             trial.withdraw_nomination(j)
         trial.place(i, cycle.node, cycle.allocations)
@@ -195,9 +201,8 @@ def _find(
     framework = framework_for(variant.cluster, i)
     cycle = find_node(framework, trial, i, placement.nodes)
     if post_filter and cycle.outcome != "bound" and not cycle.error:
-        run_post_filter(
-            framework, trial, cycle, pdb_tracker, ineligible=variant.why_members_cannot_preempt(info)
-        )
+        ineligible = variant.why_members_cannot_preempt(info) if placement.nodes.all() else BY_PLACEMENT
+        run_post_filter(framework, trial, cycle, pdb_tracker, ineligible=ineligible)
         if cycle.outcome == "nominated":
             cycle.allocations = framework.reserve(trial, i, cycle.node)
     return cycle
@@ -232,10 +237,13 @@ def try_placement(
     post_filter: bool,
 ) -> SimulatedOutcome:
     """Run the algorithm in a placement, and return its outcome; assumed members are taken back."""
-    attempts = tuple(place_members(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
-    for member in reversed(attempts):
-        if member.permit is not None:
-            trial.take_back(member.cycle.pod)
+    with assume_on_plugins(variant, trial, info, placement) as rejection:
+        if rejection:
+            return SimulatedOutcome(placement, Verdict.UNSCHEDULABLE, (), rejection)
+        attempts = tuple(place_members(variant, trial, info, placement, pdb_tracker, post_filter=post_filter))
+        for member in reversed(attempts):
+            if member.permit is not None:
+                trial.take_back(member.cycle.pod)
     verdict = Verdict.UNSCHEDULABLE
     preempts = False
     for member in attempts:

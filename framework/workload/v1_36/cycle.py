@@ -13,7 +13,6 @@ tried, unless the group has topology keys.
 Source: kube-scheduler 1.36.2 schedule_one_podgroup.go (podGroupSchedulingPlacementAlgorithm, podGroupCycle).
 """
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -44,7 +43,7 @@ def try_group(
     variant: "V1_36", state: "State", info: PodGroupInfo, pdb_tracker: "PdbTracker"
 ) -> GroupCycleResult:
     """Try to place a group of which at least one member is to be placed; changes nothing."""
-    placements = _generate(variant, state, info)
+    placements = variant.generate(state, info, np.ones(variant.cluster.n_nodes, dtype=np.bool_))
     if isinstance(placements, Status):
         if placements.code is Code.ERROR:
             return GroupCycleResult(
@@ -60,7 +59,8 @@ def try_group(
     trial = with_members_in_flight(state, info)
     # Counting ignores preemption. It also saves nothing for one placement, which is simulated in any case.
     members_may_preempt = not variant.why_members_cannot_preempt(info)
-    may_count = len(placements) > 1 and not members_may_preempt
+    # It finds no nodes, which a custom plugin may read.
+    may_count = len(placements) > 1 and not (members_may_preempt or variant.custom_plugins)
     equivalent = EquivalentMembers.of(variant, trial, info) if may_count else None
     outcomes: list[PlacementOutcome] = []
     for placement in placements:
@@ -79,6 +79,7 @@ def try_group(
                 chosen=outcome,
             )
     feasible = [outcome for outcome in outcomes if outcome.feasible]
+    variant.placement_counts.update(generated=len(placements), feasible=len(feasible))
 
     def simulated(outcome: PlacementOutcome) -> SimulatedOutcome:
         if isinstance(outcome, SimulatedOutcome):
@@ -88,6 +89,8 @@ def try_group(
     if not feasible:
         first = simulated(outcomes[0])  # the members report why they failed in the first placement
         rejection_reason = no_placement_message(variant, len(placements))
+        if first.rejection:
+            rejection_reason += f", first placement status: {first.rejection}"
         return _preempt(variant, state, info, pdb_tracker, rejection_reason, tuple(outcomes), first)
     candidates = [Candidate(outcome.placement, outcome.assignment) for outcome in feasible]
     best = variant.choose(state, info, candidates)
@@ -113,18 +116,6 @@ def _count(
         return None
     verdict = Verdict.SUCCESS if equivalent.enough(n_fitting) else Verdict.UNSCHEDULABLE
     return CountedOutcome(placement, verdict, info.pods[:n_fitting])
-
-
-def _generate(variant: "V1_36", state: "State", info: PodGroupInfo) -> Sequence[Placement] | Status:
-    """Return the placements in name order; a status if there is none."""
-    placements: Sequence[Placement] = (Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_)),)
-    if variant.generates_placements:
-        for generator in variant.generators:
-            parts = generator.generate_placements(state, info, placements)
-            if isinstance(parts, Status):
-                return parts
-            placements = parts
-    return placements
 
 
 def _preempt(

@@ -17,6 +17,7 @@ from ...cycle.cycle import Cycle, fill_in_details
 from ...cycle.preemption import Preemption
 from ...cycle.runtime import framework_for
 from ...state.state import NO_ALLOCATIONS
+from ..attempt import assume_on_plugins
 from ..outcome import GroupCycle, MemberOutcome
 from ..variants import Candidate
 from .attempt import (
@@ -118,18 +119,21 @@ class GroupCycleResult(GroupCycle):
             return
         messages: dict[FilterResult, str] = {}
         cluster, trial = self.variant.cluster, with_members_in_flight(state, self.info)
-        for attempt in place_members(
-            self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True
-        ):
-            fill_in_details(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
-            result = attempt.cycle.result
-            rejected = attempt.cycle.node < 0
-            if result is None or not rejected:
-                yield attempt, attempt.cycle.message(cluster.n_nodes)
-                continue
-            if result not in messages:
-                messages[result] = attempt.cycle.message(cluster.n_nodes)
-            yield attempt, messages[result]
+        with assume_on_plugins(self.variant, trial, self.info, outcome.placement) as rejection:
+            if rejection:
+                return
+            for attempt in place_members(
+                self.variant, trial, self.info, outcome.placement, pdb_tracker, post_filter=True
+            ):
+                fill_in_details(framework_for(cluster, attempt.cycle.pod), trial, attempt.cycle)
+                result = attempt.cycle.result
+                rejected = attempt.cycle.node < 0
+                if result is None or not rejected:
+                    yield attempt, attempt.cycle.message(cluster.n_nodes)
+                    continue
+                if result not in messages:
+                    messages[result] = attempt.cycle.message(cluster.n_nodes)
+                yield attempt, messages[result]
 
     def _final_outcome(self, attempt: MemberAttempt) -> tuple[Cycle, str]:
         """Return a member's final outcome, and the group's message; empty if the member keeps its own."""

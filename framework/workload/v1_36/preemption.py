@@ -26,8 +26,9 @@ from ...cycle.preemption import (
 from ...cycle.reprieve_order import protected
 from ...definitions import names
 from ...definitions.default_plugins import POST_FILTER
-from ...definitions.status import Code
+from ...definitions.status import Code, Status
 from ...rules.groups import Group, group_of
+from ..attempt import assume_on_plugins
 from ..placement import Placement, PodGroupInfo
 from ..preemption import remove_for_trial, why_evictions_are_ruled_out
 from .attempt import group_cannot_end_in_error, group_fits, try_placement, with_members_in_flight
@@ -116,7 +117,7 @@ def find_victims(
 ) -> PreemptionResult:
     """Search for victims whose eviction lets the group fit, without changing the state."""
     cluster = variant.cluster
-    if ineligible := _why_ineligible(cluster, state, info):
+    if ineligible := _why_ineligible(variant, state, info):
         return PreemptionResult(Code.UNSCHEDULABLE, ineligible)
 
     priority = info.group.priority or 0
@@ -156,12 +157,16 @@ def find_victims(
     return PreemptionResult(Code.SUCCESS, "", tries, victims)
 
 
-def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
+def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str:
     """Return why a group may not preempt; empty if it may."""
+    cluster = variant.cluster
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
         return NOT_REGISTERED
     if info.group.topology_keys:
         return NOT_WITH_CONSTRAINTS
+    placements = variant.generate(state, info, np.ones(cluster.n_nodes, dtype=np.bool_))
+    if isinstance(placements, Status) or not any(each.nodes.all() for each in placements):
+        return NOT_WITH_CONSTRAINTS  # those of a custom generator
     if any(cluster.pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
         return POLICY_NEVER_MESSAGE
     return why_evictions_are_ruled_out(cluster, state, info)
@@ -184,9 +189,12 @@ def _reprieve_in_order(
     other_positions = [k for k in range(len(units)) if k not in violating_positions]
     for position in (*sorted(violating_positions), *other_positions):
         _reprieve(state, trial, units[position])
-        fits = None if equivalent is None else equivalent.fit(trial)
+        fits = None if equivalent is None or variant.states else equivalent.fit(trial)
         if fits is None:
-            fits = group_fits(variant, trial, info, everywhere, pdb_tracker, error_free=error_free)
+            with assume_on_plugins(variant, trial, info, everywhere) as rejection:
+                fits = not rejection and group_fits(
+                    variant, trial, info, everywhere, pdb_tracker, error_free=error_free
+                )
         if not fits:
             remove_for_trial(trial, units[position].pods)
             evicted.add(position)

@@ -39,7 +39,7 @@ class V1_36(WorkloadCycleVariant):
     preempts: ClassVar[bool] = True
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
-        super().__init__(cluster, generators=(_Generator(cluster),), states=(), scorers=scorers)
+        super().__init__(cluster, (_Generator(cluster), *scorers))
         # Whether placements are generated from topology keys, and whether the group preempts as a whole.
         self.generates_placements = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")

@@ -41,7 +41,7 @@ class Witness(NamedTuple):
     only_this_lifted: bool
 
 
-NON_MONOTONE_KINDS = ("topologySpread", "podAffinity", "terminating")
+NON_MONOTONE_KINDS = ("topologySpread", "podAffinity", "terminating", "custom")
 """With a reason of these kinds, lifting a rule may make a pod less placeable."""
 
 

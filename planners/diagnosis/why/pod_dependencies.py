@@ -7,6 +7,8 @@ unscheduled breaks no rule. The exceptions are the pods that it depends on. Pod 
 - B may share a ResourceClaim or a PersistentVolumeClaim with A; or
 - B may preempt a running pod that blocks A, and that A may not preempt itself.
 
+A custom filter that reads other pods may make A depend on any of them.
+
 The *enabling pods* of A are the transitive closure of this relation, with whole pod groups.
 """
 
@@ -14,7 +16,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....framework.definitions.names import BUILT_IN
 from ....framework.dra.extended import device_backed_resources
+from ....framework.plugins import FACTORIES, StaticFilter
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.rules.spread import hard_constraints, spread_matches
@@ -77,6 +81,9 @@ class _PodDependencies:
 
     def of(self, i: int) -> frozenset[int]:
         """Return the pending pods on which pod i may depend."""
+        custom_filters = (name for name in self._cluster.profile(i).rejectors if name not in BUILT_IN)
+        if any(not issubclass(FACTORIES[name], StaticFilter) for name in custom_filters):
+            return frozenset(self._cluster.pending)
         cls = self.class_of[i]
         if cls not in self._by_class:
             self._by_class[cls] = frozenset(

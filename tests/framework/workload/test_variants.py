@@ -163,7 +163,7 @@ def plugins(log, *, refused=()):
 
 def with_plugins(round_, log, **options):
     generator, state, scorer = (make(round_.cluster) for make in plugins(log, **options))
-    variant = Proposal(round_.cluster, [generator], [state], [scorer])
+    variant = Proposal(round_.cluster, [generator, state, scorer])
     round_.cluster.caches[variant_for] = {"default-scheduler": variant}
     return variant
 

@@ -57,14 +57,14 @@ CASES = [
         (50, "Never", 1000, "guarded"),
     ),
     (
-        "the pod's own fields override the class",
+        "the pod's own policy overrides the class, but its guard does not",
         [GUARDED],
         {
             "priorityClassName": "guarded",
             "preemptionPolicy": "PreemptLowerPriority",
             "allowDisruptionByPriorityGreaterThanOrEqual": 5,
         },
-        (100, "PreemptLowerPriority", 5, "guarded"),
+        (100, "PreemptLowerPriority", 1000, "guarded"),
     ),
     (
         "a missing class does not matter once the priority is set",

@@ -156,10 +156,10 @@ def test_a_regression_is_seen_when_the_priority_changes(cpu, n_regressions):
     assert len(regressions(before, after)) == n_regressions
 
 
-def test_documented_score_plugin_runs():
+def test_documented_scheduler_runs():
     page, names = (Path(ks.__file__).parent / "docs/schedulers.md").read_text(), {}
     exec("".join(re.findall(r"```python\n(.*?)```", page, re.S)), names)
-    assert len(ks.greedy(names["cluster"]).placed) == 2  # unregistered after the block
+    assert names["schedule"](names["pair"]) == {"default/web": "small"}
 
 
 def test_pod_that_a_pdb_lists_as_disrupted_is_not_reprieved_as_violating():

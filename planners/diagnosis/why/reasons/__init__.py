@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from . import capacity, devices, evictions, flavors, nodes, pods, queue, quotas, volumes
+from . import capacity, custom, devices, evictions, flavors, nodes, pods, queue, quotas, volumes
 from .base import Reason, Subject
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 __all__ = ["Reason", "Subject", "lifted", "reasons_of"]
 
-_MODULES = (evictions, volumes, pods, devices, nodes, capacity, quotas, queue)
+_MODULES = (evictions, custom, volumes, pods, devices, nodes, capacity, quotas, queue)
 
 
 def reasons_of(subject: Subject) -> list[Reason]:

@@ -1,0 +1,105 @@
+"""Custom placement generators, states and scorers (KEP-5732), in every variant of the group cycle."""
+
+from dataclasses import replace
+
+import numpy as np
+import pytest
+from support.docs.extensions import EXAMPLE
+
+import kubestow as ks
+from kubestow.framework.definitions.status import Code, Status
+
+NODES = [ks.node(f"n-{k}", cpu="2").label(rack=f"r{k // 2}") for k in range(6)]
+WORKERS = ks.pod("worker").req(cpu="2").member("train").times(2)
+PROPOSAL = {
+    "profiles": [{"pluginConfig": [{"name": "GangScheduling", "args": {"workloadCycle": "Proposal"}}]}]
+}
+VARIANTS = {"1.36": {}, "1.37": {"kube_version": "1.37"}, "proposal": {"configuration": PROPOSAL}}
+
+
+@pytest.fixture(params=[*VARIANTS, "tree"])
+def racks(request):
+    if request.param == "tree":
+        groups = (
+            ks.composite("job", gang=1),
+            ks.group("train", "rack", gang=2, parent="job", version="v1alpha3"),
+        )
+        return ks.cluster(NODES, groups, WORKERS, kube_version="1.37", feature_gates="CompositePodGroup=true")
+    return ks.cluster(NODES, ks.group("train", "rack", gang=2), WORKERS, **VARIANTS[request.param])
+
+
+def generator(generate):
+    members = {"name": "Custom", "generate_placements": lambda self, state, info, parents: generate(parents)}
+    return ks.placement_plugin(type("Custom", (ks.PlacementGenerator,), members))
+
+
+def used_nodes(cluster):
+    return sorted(ks.greedy(cluster).placed.values())
+
+
+def test_scorer_sees_nodes_and_normalises_across_placements(racks):
+    class Last(ks.PlacementScorer):
+        name = "Last"
+
+        def score_placement(self, state, info, placement, assignment):
+            return np.max(list(assignment.values()))
+
+        def normalize_scores(self, scores):
+            return [100 * score // max(scores) for score in scores]
+
+    with ks.placement_plugin(Last):
+        assert used_nodes(racks) == ["n-4", "n-5"]
+        assert ks.trace(racks).to_dict()["extensions"] == ["placement plugin Last"]
+    assert used_nodes(racks) == ["n-0", "n-1"]
+
+
+def test_generator_cannot_widen_a_topology_domain(racks):
+    with generator(lambda parents: [ks.Placement("most", np.arange(6) > 0)]):
+        assert used_nodes(racks) == ["n-2", "n-3"]
+
+
+def test_generator_without_placements_blocks_only_greedy(racks):
+    with generator(lambda parents: []):
+        result = ks.compare(racks, workers=1)
+    assert (len(result.greedy.placed), len(result.optimal.placed)) == (0, 2)
+    assert "Custom generated none" in result.greedy.plan.unschedulable[0].message
+
+
+@pytest.mark.parametrize(
+    "generate", [lambda p: None, lambda p: 1 / 0, lambda p: [replace(p[0], nodes=[0, 1])]]
+)
+def test_generator_mistake_names_the_plugin(generate):
+    with generator(generate), pytest.raises(ks.KubestowError, match="placement plugin Custom: "):
+        ks.greedy(EXAMPLE.gang)
+
+
+@pytest.mark.parametrize("closed, expected", [("r0", ["n-2", "n-3"]), ("r", [])])
+def test_every_assumed_placement_is_reverted(racks, closed, expected):
+    assumed = []
+
+    class Reserve(ks.PlacementState):
+        name = "Reserve"
+
+        def assume_placement(self, state, info, placement):
+            if placement.name.startswith(closed):
+                return Status(Code.UNSCHEDULABLE, self.name, ("the rack is closed",))
+            return assumed.append(placement)
+
+        def revert_placement(self, state, info, placement):
+            assert assumed.pop() is placement
+
+    with ks.placement_plugin(Reserve):
+        assert used_nodes(racks) == expected
+        assert expected or "the rack is closed" in str(ks.trace(racks).to_dict())
+        ks.explain(racks, "worker-0")
+    assert assumed == []
+
+
+@pytest.mark.parametrize("options", [*VARIANTS.values(), {"feature_gates": "WorkloadAwarePreemption=false"}])
+def test_no_pod_is_preempted_outside_the_placements(options):
+    running = [ks.pod(f"old-{k}").req(cpu="2").priority(0 if k else 9).on(f"n-{k}") for k in range(6)]
+    cluster = ks.cluster(
+        NODES, running, ks.group("train", gang=2, priority=5), WORKERS.priority(5), **options
+    )
+    with generator(lambda parents: [ks.Placement("first", np.arange(6) == 0)]):
+        assert ks.greedy(cluster).evicted == ()
