@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+from ..models.extensions import ACTIVE
 from ..models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, DEFAULT_RELEASE_NOTE, KubeVersion
 from ..models.plan_model import LoadOptions
 from ..models.progress import ProgressListener, ignore_progress
@@ -16,7 +17,7 @@ from .frames import Frame, frame
 from .shown import Shown
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
     from datetime import datetime
     from pathlib import Path
 
@@ -52,9 +53,13 @@ class Cluster(Shown):
         """The name of the file, bundled instance or live cluster."""
         return self.snapshot.name
 
-    @cached_property
+    @property
     def notes(self) -> tuple[str, ...]:
         """Warnings about the input, such as unknown fields and missing kinds."""
+        return (*self._input_notes, *disabled_plugin_notes(self.snapshot))
+
+    @cached_property
+    def _input_notes(self) -> tuple[str, ...]:
         from ..framework.rules.hierarchy import overlooked_parents
         from ..instances.notes.missing_kinds import missing_kinds
         from ..instances.notes.unmodelled import ignored_kinds, unmodelled
@@ -326,6 +331,18 @@ def cluster_from(instance: Instance) -> Cluster:
     if isinstance(instance, Snapshot):
         return Cluster(instance)
     return instance if isinstance(instance, Cluster) else load(instance)
+
+
+def disabled_plugin_notes(snapshot: Snapshot) -> Iterator[str]:
+    """Yield a note for each custom plugin that a profile switches off, as with `disabled: [{name: "*"}]`."""
+    for profile in snapshot.configuration.profiles if snapshot.configuration else ():
+        points = {"constraint": profile.plugins.filter, "score plugin": profile.plugins.score}
+        for extension in (each for each in ACTIVE if each.kind in points):
+            name, point = extension.name, points[extension.kind]
+            if point.disables(name) or (
+                profile.plugins.multi_point.disables(name) and not point.enables(name)
+            ):
+                yield f"{extension} is disabled in the profile {profile.scheduler_name}; enable it there"
 
 
 def planner_cluster(instance: Instance) -> Cluster:

@@ -26,7 +26,7 @@ from ..simulation.greedy import GreedyScheduler
 from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_one_of, require_string
-from .clusters import release, with_release
+from .clusters import disabled_plugin_notes, release, with_release
 from .notes import conditions_on, dict_with_notes
 from .results import Simulated
 
@@ -115,7 +115,12 @@ def _notes_of(scenario: Scenario) -> list[str]:
     if later_kinds & {"Workload", "Job"} or snapshot.workloads or snapshot.jobs:
         ignored_kinds |= {"PodGroup", "CompositePodGroup"}  # controllers may create them during the run
     missing = [*missing_kinds(snapshot, ignored_kinds), *missing_owners(snapshot, later_kinds)]
-    return [*snapshot.notes, *missing, *filter(None, [snapshot.release_note])]
+    return [
+        *snapshot.notes,
+        *missing,
+        *disabled_plugin_notes(snapshot),
+        *filter(None, [snapshot.release_note]),
+    ]
 
 
 def _run(

@@ -160,3 +160,11 @@ def test_saved_result_is_checked_with_its_load_options(tmp_path):
     assert not ks.check({**document, "loadOptions": {}}).holds
     with pytest.raises(ks.KubestowError, match="loadOptions: is invalid"):
         ks.check({**document, "loadOptions": {"now": "noon"}})
+
+
+def test_rule_that_a_profile_disables_is_noted():
+    configuration = {"profiles": [{"plugins": {"filter": {"disabled": [{"name": "*"}]}}}]}
+    with power_feed():
+        result = ks.solve(ks.cluster(EXAMPLE.nodes, EXAMPLE.database.times(5), configuration=configuration))
+    assert len(result.placed) == 5
+    assert "constraint PowerFeed is disabled" in " ".join(result.notes)
