@@ -105,14 +105,14 @@ class IntegerForm:
         The tier's cost, minus `unavoidable_cost`.
     unavoidable_cost : int
         The cost of the pods that have no feasible node.
-    absence_has_cost : bool[pending variables]
-        Whether an absent pod costs in this tier or above.
+    is_relevant : bool[pending variables]
+        As in `TierProgram`.
     """
 
     def __init__(self, program: Program, given: Sequence[int]) -> None:
         self._program = program
         self._tier_program = TierProgram(program, given)
-        self.absence_has_cost = self._tier_program.absence_has_cost
+        self.is_relevant = self._tier_program.is_relevant
         self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
         self._variable, self.node_type, self.upper = self._columns().T
         self.on_node = self._variable < program.first_auxiliary

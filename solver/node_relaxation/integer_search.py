@@ -97,4 +97,4 @@ class IntegerSearch:
         return search
 
     def _assignment(self, form: IntegerForm, counts: Ints, plan: Assignment) -> Assignment:
-        return from_counts(self._model, self._program, form.absence_has_cost, counts, plan)
+        return from_counts(self._model, self._program, form.is_relevant, counts, plan)

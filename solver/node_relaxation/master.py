@@ -142,6 +142,7 @@ class Master:
         self._tier_program = tier_program = TierProgram(program, given)
         self.tier, self.tight_tiers = tier_program.tier, tier_program.tight
         self.absence_has_cost, self.upper = tier_program.absence_has_cost, tier_program.upper
+        self.is_relevant = tier_program.is_relevant
         self._first_coupling_row = program.first_coupling_row
         self._n_pending = program.n_pending
         self.set_given(given)

@@ -61,7 +61,6 @@ class Program:
     # The pending variables.
     classes: list[list[int]]  # the pod classes behind each; victim class v is variable `len(classes) + v`
     region: Ints  # the row of `allowed` with its feasible node types
-    enables_others: Bools  # whether placing its pods can let other pods be placed
     gang_key: Ints  # for the pods of several equal gangs, the key of the domain that each gang stays in
 
     # All variables.
@@ -199,7 +198,6 @@ class _Packer:
             victims=group_by(node_type[victims], victims, n_types),
             classes=self._classes,
             region=builder.mask_of_class[self._first_classes],
-            enables_others=np.array([c in builder.enabling for c in self._first_classes], dtype=np.bool_),
             gang_key=np.array([builder.gang_keys.get(c, CLUSTER_KEY) for c in self._first_classes]),
             first_absent=first_absent,
             upper=np.array(self._upper, dtype=np.int64),

@@ -172,11 +172,11 @@ def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Ass
     # `pattern` has the pairs (variable, count) of all columns in order, `length[c]` of them for column c.
     variables, n_pods = columns.pattern.T
     pairs = np.column_stack((variables, nodes.repeat(columns.length)))
-    return _assignment(model, program, master.absence_has_cost, pairs.repeat(n_pods, axis=0), base)
+    return _assignment(model, program, master.is_relevant, pairs.repeat(n_pods, axis=0), base)
 
 
 def from_counts(
-    model: ArrayModel, program: Program, absence_has_cost: Bools, counts: Ints, base: Assignment
+    model: ArrayModel, program: Program, is_relevant: Bools, counts: Ints, base: Assignment
 ) -> Assignment:
     """Return the assignment of `counts`, which are triples (variable, node type, count); see `_assignment`.
 
@@ -200,22 +200,21 @@ def from_counts(
             node = nodes[np.maximum(overload, 1e-9).argmin()]  # all nodes that fit tie, so the first one wins
             free[node] -= share
             pairs.append((variable, node))
-    return _assignment(model, program, absence_has_cost, np.array(pairs, dtype=np.int64).reshape(-1, 2), base)
+    return _assignment(model, program, is_relevant, np.array(pairs, dtype=np.int64).reshape(-1, 2), base)
 
 
 def _assignment(
-    model: ArrayModel, program: Program, absence_has_cost: Bools, rows: Ints, base: Assignment
+    model: ArrayModel, program: Program, is_relevant: Bools, rows: Ints, base: Assignment
 ) -> Assignment:
     """Build an assignment from `rows`, an array with a pair (variable, node) for each new pod and eviction.
 
-    The relaxation decides only on the pending variables whose absence costs in this tier or above
-    (`absence_has_cost`), or whose pods can let others be placed (`enables_others`). All other pending pods
+    The relaxation decides only on the relevant pending variables (`TierProgram`). All other pending pods
     belong to lower tiers, and keep their nodes in `base`.
     """
     nodes, n_pending = base.nodes.copy(), len(program.classes)
     variables, pod_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
     first_pod = np.searchsorted(variables, np.arange(n_pending + 1))  # by pending variable
-    for variable in np.flatnonzero(absence_has_cost | program.enables_others).tolist():
+    for variable in np.flatnonzero(is_relevant).tolist():
         classes, targets = program.classes[variable], pod_nodes[first_pod[variable] : first_pod[variable + 1]]
         if (key := program.gang_key[variable]) != CLUSTER_KEY:  # gangs that each need one domain
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])

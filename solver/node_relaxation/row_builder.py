@@ -73,9 +73,6 @@ class RowBuilder:
         The distinct masks, and the number of each class's mask among them.
     dimensions : Dimensions
         The capacities and demands.
-    enabling : set of int
-        The pod classes whose placement can let other pods be placed, such as the members of a gang. The
-        relaxation of a tier leaves out the pods of lower tiers, except these.
     gang_keys : dict
         For a class whose gang shares its rows with equal gangs, their topology key. `rounding` needs it to
         divide their pods among those gangs.
@@ -100,7 +97,6 @@ class RowBuilder:
         )
         self.dimensions = relevant_dimensions(model, self.mask_of_class, np.array(self.mask_table.masks))
         self.rule_links = self._rule_links()
-        self.enabling: set[int] = set()
         self.gang_keys: dict[int, int] = {}
         self.supporters: dict[int, tuple[int, int]] = {}
 
@@ -239,7 +235,6 @@ def add_gang_tier_rows(builder: RowBuilder) -> None:
     """For each gang that a tier counts as one, add `placed + needed · absent >= needed`; absent costs 1."""
     for tier, classes, needed in builder.model.costs.gang_tiers:
         absent = builder.add_variable(1, [(tier, CLUSTER_KEY, 1)])
-        builder.enabling.update(classes)
         builder.label("gang", classes)
         builder.add_row(-needed, (classes, -1), ([absent], -needed))
 
@@ -248,4 +243,3 @@ def add_planner_rows(builder: RowBuilder) -> None:
     """Add the rows that a planner has put into the model, such as a limit on new nodes or on moves."""
     for coefficients, limit in builder.model.costs.planner_rows:
         builder.add_row(limit, *(([k], amount) for k, amount in coefficients.items()))
-        builder.enabling.update(k for k, amount in coefficients.items() if amount < 0)

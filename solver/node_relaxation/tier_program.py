@@ -41,6 +41,8 @@ class TierProgram:
         Zero for variables that these tiers rule out, and for pods that cannot help the tier.
     absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
+    is_relevant : bool[pending variables]
+        Whether it has such a cost, or placing it can help a pod that has.
     term_variable, row : int64[terms]
         Each term's variable, and its row. A placement's row depends on its node, so this has the one for node
         type 0.
@@ -59,6 +61,11 @@ class TierProgram:
         first_row, key = program.terms.values.T
         domain = program.domain[key, program.node_type[self.term_variable]]
         self.row = np.where(domain < 0, 0, first_row + domain)  # without a domain: the unused row
+        # The rows in which a term can be: for a placement, one for each domain of its key.
+        is_placement = self.term_variable < self._n_pending
+        n_domains = program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
+        self._span_start = np.where(is_placement, first_row, self.row)
+        self._span_end = self._span_start + np.where(is_placement, n_domains[key], 1)
         self.tight = {
             t: int(cost) for t, cost in enumerate(given, start=1) if cost <= program.unavoidable_cost[t]
         }
@@ -67,7 +74,9 @@ class TierProgram:
         has_cost = np.zeros(len(self.upper), dtype=np.bool_)
         has_cost[self.term_variable[(self.row > 0) & (self.row <= self.tier)]] = True
         self.absence_has_cost = has_cost[program.first_absent :]
-        self._drop_irrelevant_pods()
+        is_relevant = self._relevant_variables(has_cost)
+        self.upper[~is_relevant] = 0
+        self.is_relevant = is_relevant[: self._n_pending]
         self.norms, self.variables_by_tier = self._scales()
 
     def limits(self, given: Sequence[int]) -> FloatVector:
@@ -149,17 +158,34 @@ class TierProgram:
                 return
             self.upper[fixed] = 0
 
-    def _rows_of(self, terms: Bools) -> Ints:
-        """Return all rows that some terms span: one for each domain of a term's key."""
-        first_rows, keys = self.program.terms.values[terms].astype(np.int64).T
-        distinct_rows, positions = np.unique(first_rows, return_index=True)
-        n_domains_by_key = self.program.domain.max(axis=1, initial=-1).astype(np.int64) + 1
-        return concatenated_ranges(distinct_rows, n_domains_by_key[keys[positions]])
+    def _rows_of(self, terms: Bools) -> Bools:
+        """Return the mask of the rows in which some terms can be."""
+        length = len(self.program.limit) + 1
+        starts = np.bincount(self._span_start[terms], minlength=length)
+        ends = np.bincount(self._span_end[terms], minlength=length)
+        return np.asarray(np.cumsum(starts - ends)[:-1] > 0)
 
-    def _drop_irrelevant_pods(self) -> None:
-        """Leave out the pods of lower tiers, unless placing them can let other pods be placed."""
-        is_relevant = self.absence_has_cost | self.program.enables_others
-        self.upper[: self._n_pending][~is_relevant] = 0
+    def _relevant_variables(self, has_cost: Bools) -> Bools:
+        """Return a mask of variables such that any solution stays one, at its cost, if the others become 0.
+
+        A coupling row can be violated only if its limit is negative, or a relevant variable has a positive
+        term in it. Every variable with a negative term in such a row is relevant too. This reads only the
+        rows, so a new kind of row needs no declaration of the pods that it depends on.
+        """
+        program, rows = self.program, np.arange(len(self.program.limit))
+        is_coupling = (rows >= self._first_coupling_row) & (rows < program.first_class_row)
+        relevant = has_cost.copy()
+        relevant[: self._n_pending] |= self.absence_has_cost
+        relevant[program.supporter[program.supporter != NONE]] = True
+        relevant[self._n_pending : program.first_auxiliary] = relevant[program.first_absent :] = True
+        while True:
+            raised = self._rows_of(relevant[self.term_variable] & (program.coefficients > 0))
+            violable_before = np.append(0, np.cumsum(is_coupling & (raised | (program.limit < 0))))
+            in_violable_row = violable_before[self._span_end] > violable_before[self._span_start]
+            helpful = self.term_variable[in_violable_row & (program.coefficients < 0)]
+            if relevant[helpful].all():
+                return relevant
+            relevant[helpful] = True
 
     def _scales(self) -> tuple[FloatVector, FloatVector]:
         """Return `norms` and `variables_by_tier`, with which the master scales each row's step size."""

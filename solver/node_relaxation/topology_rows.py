@@ -108,8 +108,6 @@ class _CeilingRows:
         builder.label("minimum", counter, counter.key)
         above_low = (minimum.running - minimum.low).tolist()
         minimum_row = builder.add_rows(above_low, counter.key, (minimum.raising_classes, -1))
-        # These classes stay in the program even if their tier is lower.
-        builder.enabling.update(minimum.raising_classes)
         gained_slots = (self._slots(running, rise) - self._slots(running, 0)).tolist()
         terms = [(skew_row + d, CLUSTER_KEY, -gain) for d, gain in enumerate(gained_slots) if gain]
         terms += [(minimum_row + d, CLUSTER_KEY, rise) for d in range(len(running))]
@@ -170,7 +168,6 @@ def add_affinity_rows(builder: RowBuilder) -> None:
             builder.add_rows([0] * model.keys.sizes[key], key, (counter.carriers, 1), (matching, -n_carriers))
         else:
             continue
-        builder.enabling.update(matching)
         # A class's row in `program` says only `placed + absent >= size`, so the LP could invent matching
         # pods. This row forbids that. It also keeps the class from being merged with another.
         for cls in matching:
@@ -229,13 +226,6 @@ def _add_equivalent_gangs(
     model, gang = builder.model, gangs[0]
     roles = list(zip(*(each.leaves[0].classes for each in gangs), strict=True))
     classes = [c for role in roles for c in role]
-    # Solving one tier leaves out the pods of lower tiers. If the members count in different tiers, the lower
-    # ones must stay, for the quorum of the others. Protected pods count in an extra first tier.
-    last_costs = {model.costs.absence_cost[c][-1] for c in classes}
-    has_tier_of_protected_pods = bool(model.problem.cluster.protected_pods)
-    if len(last_costs) > 1 or has_tier_of_protected_pods:
-        builder.enabling.update(classes)
-
     domain_of_node = model.keys.domains[gang.key]
     feasible_nodes = np.logical_or.reduce([builder.masks[role[0]] for role in roles])
     zeros = [0] * model.keys.sizes[gang.key]
