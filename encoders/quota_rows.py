@@ -58,12 +58,16 @@ class QuotaNode:
 
 
 class QuotaRow(NamedTuple):
-    """`Σ amount · placed − Σ amount · evicted <= limit`, which every admissible plan satisfies."""
+    """`Σ amount · placed − Σ amount · evicted <= limit`, which every admissible plan satisfies.
+
+    `without` names the descendants whose usage the row leaves out.
+    """
 
     name: str
     placed: Placed
     released: Released
     limit: int
+    without: tuple[str, ...] = ()
 
 
 def binding_quotas(problem: Problem) -> list[QuotaNode]:
@@ -101,39 +105,38 @@ def quota_rows(problem: Problem) -> list[QuotaRow]:
     or more than five descendants of one quota have a retained amount. Each of those doubles the rows, because
     `max(0, usage − retained)` has two cases.
     """
-    rows = []
-    for node in binding_quotas(problem):
-        max_increase = max((node.quota.limit or 0) - node.usage, 0)
-        for placed, released, offset in _lower_bounds(node):
-            if placed:
-                rows.append(QuotaRow(node.quota.name, placed, released, max_increase - offset))
-    return rows
+    return [
+        row._replace(limit=row.limit + max((node.quota.limit or 0) - node.usage, 0))
+        for node in binding_quotas(problem)
+        for row in _lower_bounds(node)
+        if row.placed
+    ]
 
 
-def _lower_bounds(node: QuotaNode) -> list[tuple[Placed, Released, int]]:
-    """Return linear lower bounds of the change in a quota's usage, each as (placed, released, constant).
+def _lower_bounds(node: QuotaNode) -> list[QuotaRow]:
+    """Return linear lower bounds of the change in a quota's usage, each a row's activity minus its limit.
 
     A child adds `max(0, usage − retained)` to its parent, which is at least each of its two arguments. Each
     choice of one argument per child therefore gives one bound.
     """
     cases = []  # for each child, the lower bounds of the change in what it adds
     for child in node.children:
+        name, unused = child.quota.name, max(child.quota.retained - child.usage, 0)
         if not any(descendant.placed or descendant.released for descendant in child.subtree()):
             continue  # its usage cannot change
-        # Subtracting `initial_excess`, which the child adds initially, turns each argument into a change.
-        shift = child.usage - child.quota.retained - child.initial_excess
-        child_bounds = [
-            (placed, released, offset + shift) for placed, released, offset in _lower_bounds(child)
-        ]
+        child_bounds = [row._replace(limit=row.limit + unused) for row in _lower_bounds(child)]
         if child.quota.retained:
-            child_bounds.append(([], [], -child.initial_excess))  # the argument 0
+            child_bounds.append(
+                QuotaRow(name, [], [], child.initial_excess, without=(name,))
+            )  # the argument 0
         cases.append(child_bounds)
-    bounds = []
-    for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA):
-        all_placed, all_released, constant = list(node.placed), list(node.released), 0
-        for placed, released, offset in chosen:
-            all_placed += placed
-            all_released += released
-            constant += offset
-        bounds.append((all_placed, all_released, constant))
-    return bounds
+    return [
+        QuotaRow(
+            node.quota.name,
+            [*node.placed, *(entry for row in chosen for entry in row.placed)],
+            [*node.released, *(entry for row in chosen for entry in row.released)],
+            sum(row.limit for row in chosen),
+            tuple(name for row in chosen for name in row.without),
+        )
+        for chosen in islice(product(*cases), _MAX_ROWS_PER_QUOTA)
+    ]

@@ -15,10 +15,13 @@ POOL_RELAXATION_VERSION: Final = 2
 Any change to a row or its name needs a new number.
 """
 
-NODE_RELAXATION: Final = 3
-"""The version of the relaxation that has one knapsack for each node."""
+NODE_RELAXATION: Final = 4
+"""The latest version of the relaxation that has one knapsack for each node."""
 
-VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, NODE_RELAXATION)
+FIRST_NODE_RELAXATION: Final = 3
+"""Its first version, which does not count evictions on shared devices device by device."""
+
+VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, FIRST_NODE_RELAXATION, NODE_RELAXATION)
 """The versions that `check` can rebuild. In version 1, every victim needs a preemptor of higher priority."""
 
 

@@ -10,15 +10,16 @@ priority. *Greedy* is the reproduction of kube-scheduler, which serves as the ba
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer
 
 from .certificate import Certificate
 from .node_precondition import NodePrecondition
 from .pending import PendingCause
-from .plan_model import DocumentModel, PlanModel
+from .plan_model import DocumentModel, PlanModel, SparseModel
 from .plan_objects import PlanObjects
 from .search_point import SearchPoint
 
@@ -28,17 +29,25 @@ if TYPE_CHECKING:
 Sense = Literal["max", "min"]
 
 
-class Tier(PlanModel):
+Proof = Literal["counted", "certified", "solver only"]
+"""The evidence for a bound (docs/proof.md)."""
+
+
+class Tier(SparseModel):
     """One tier of the lexicographic objective (docs/model.md), most important first in a plan.
 
     `bound` holds given the values of the higher tiers; it is null if none was proven, as for greedy.
+    `proof` is the evidence for the bound.
     """
+
+    omitted_if_none = ("proof",)
 
     name: str
     sense: Sense
     value: int
     bound: int | None
     proven: bool
+    proof: Proof | None = None
 
 
 class Step(PlanModel):
@@ -248,6 +257,13 @@ class Plan(DocumentModel):
         """Return the steps in the order in which they are sent to an API server."""
         return in_request_order(self.steps, {e.pod for e in self.evictions if e.violates})
 
+    def with_certificates(self, certificates: Iterable[Certificate]) -> Self:
+        """Return the plan with further verified certificates."""
+        by_tier = {each.tier: each for each in (*self.certificates, *certificates)}
+        tiers = (t.model_copy(update={"proof": "certified"}) if t.name in by_tier else t for t in self.tiers)
+        ordered = (by_tier[tier.name] for tier in self.tiers if tier.name in by_tier)
+        return self.model_copy(update={"tiers": tuple(tiers), "certificates": tuple(ordered)})
+
     def placed(self) -> dict[str, str]:
         """Pod -> node of every pod that the plan places, bound or nominated."""
         places = {b.pod: b.node for b in self.bindings}
@@ -268,8 +284,10 @@ def in_request_order(steps: Iterable[Step], violating: Container[str | None]) ->
     return ordered
 
 
-class ComparedTier(PlanModel):
+class ComparedTier(SparseModel):
     """One tier of both schedulers side by side."""
+
+    omitted_if_none = ("proof",)
 
     name: str
     sense: Sense
@@ -277,6 +295,7 @@ class ComparedTier(PlanModel):
     bound: int | None
     proven: bool
     greedy: int
+    proof: Proof | None = None
 
 
 class ComparedPod(PlanModel):

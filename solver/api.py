@@ -4,7 +4,7 @@ The time limit covers indexing, the greedy baseline, the search, and building an
 baseline always finishes, since the plan must be no worse than it. So do building and replay, for which time
 is reserved. See docs/model.md. The steps of a run are:
 
-    indexing, greedy, search, polishing, output, certificates (if requested)
+    indexing, greedy, search, polishing, checks of the bounds, output, certificates by branching
 
 *Polishing* undoes needless evictions and moves pods to preferred nodes (`solver.polish`). *Output* is
 building the plan document and replaying it.
@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal
 
 from ..framework.build import build_cluster
@@ -48,11 +49,13 @@ if TYPE_CHECKING:
     from ..framework.state.state import State
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
+    from .bounds.bound import Bound
     from .decomposition.search import RoundResult
     from .local.background import BackgroundSearch
     from .options import Certifier
     from .plans.objective import ObjectiveVector
     from .plans.outcome import Outcome
+    from .proofs.audit import Audit
 
 __all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
 
@@ -85,7 +88,7 @@ def solve(
     KubestowError
         If the round needs an unsupported feature; a round is never solved in part.
     BoundContradiction
-        If a bound and a plan contradict each other (a bug).
+        If a bound is withdrawn (a bug), and KUBESTOW_STRICT is 1.
     """
     return solve_round(snapshot, options or SolveOptions(), progress, watch=watch).plan
 
@@ -206,13 +209,11 @@ _POLISH_GREEDY_SHARE: Final = 0.25
 # Undoing needless evictions is aborted only after these seconds, even if less time is left.
 _MIN_REPRIEVE_SECONDS: Final = 1.0
 
-# The share of the time limit that certificates may use even if the limit is then exceeded.
+# The share of the time limit that the search leaves for certificates.
 _CERTIFY_SHARE: Final = 0.08
-# If time is left, certificates may take these seconds or this share of the run so far, whichever is more.
+# So that a quick answer does not wait, they take at most these seconds, or this share of the run if more.
 _CERTIFY_SECONDS: Final = 6.0
 _CERTIFY_ELAPSED_SHARE: Final = 0.25
-# The seconds per pod to build the rows of a certificate. With less time than that, none is attempted.
-_CERTIFY_PER_POD: Final = 3e-5
 
 # With at least this many pending pods, greedy is slow enough that local search starts while it runs.
 _HEAD_START_PODS: Final = 2_000
@@ -289,10 +290,10 @@ class _Round:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
         with collecting_errors() as errors, self._under_work_limit():
             result = self._polished(self._search(progress, known))
+            if not self._greedy.admissible and self._greedy_value.costs < result.valuation.costs:
+                result = replace(result, best=self._greedy, valuation=self._greedy_value)
+            result = self._audited(result)
         best, value, bounds = result.best, result.valuation, result.bounds
-        if not self._greedy.admissible and self._greedy_value.costs < value.costs:
-            bounds = _bounds_of_greedy(bounds, value, self._greedy_value)
-            best, value = self._greedy, self._greedy_value
         stats = Stats(
             variables=result.variables,
             constraints=result.constraints,
@@ -341,26 +342,43 @@ class _Round:
         finally:
             self._options, self._start = options, start
 
+    @cached_property
+    def _audit(self) -> Audit:
+        from .proofs.audit import Audit
+
+        return Audit(self._cluster, self._options)
+
+    def _audited(self, result: RoundResult) -> RoundResult:
+        """Keep the search's bounds that apply to the final outcome, and have them verified."""
+        from .search.incumbent import Incumbent
+
+        incumbent = Incumbent.inheriting(self._cluster, result.best, result.valuation, result.bounds)
+        useful_seconds = max(_CERTIFY_SECONDS, _CERTIFY_ELAPSED_SHARE * (monotonic() - self._start))
+        self._audit.seconds = min(self._audit.seconds, useful_seconds)
+        try:
+            if not result.interrupted:
+                self._audit.check_answer(incumbent, certify_all=self._options.certifier is not None)
+        except KeyboardInterrupt:
+            result = replace(result, interrupted=True)
+        self._audit.relaxation = None  # frees its memory
+        return replace(result, bounds=incumbent.bounds())
+
     def _certified(self, plan: Plan, certifier: Certifier) -> Plan:
-        """Add the certificates that are found in a short time."""
+        """Add the certificates that a certifier finds in the rest of the time for checks."""
+        if not self._audit.has_time:
+            return plan
         begin = monotonic()
         interrupted = False
-        certificates = []
-        with self._under_work_limit():
-            limit, elapsed = self._options.time_limit, monotonic() - self._start
-            remaining = limit - elapsed - self._seconds_for_caller
-            useful_seconds = max(_CERTIFY_SECONDS, _CERTIFY_ELAPSED_SHARE * elapsed)
-            available_seconds = max(remaining, _CERTIFY_SHARE * limit)
-            seconds = min(useful_seconds, available_seconds)
-            if seconds < _CERTIFY_PER_POD * len(self._cluster.pods):
-                return plan
-            try:
-                certificates = list(certifier(self._cluster, plan, Deadline.after(seconds)))
-            except KeyboardInterrupt:
-                interrupted = True
+        try:
+            with self._under_work_limit():
+                plan = plan.with_certificates(
+                    certifier(self._cluster, plan, Deadline.after(self._audit.seconds))
+                )
+        except KeyboardInterrupt:
+            interrupted = True
         wall = round(plan.stats.wall_seconds + monotonic() - begin, 3)
         stats = plan.stats.model_copy(update={"wall_seconds": wall, "interrupted": interrupted})
-        return plan.model_copy(update={"certificates": tuple(certificates), "stats": stats})
+        return plan.model_copy(update={"stats": stats})
 
     def _polished(self, result: RoundResult) -> RoundResult:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice.
@@ -414,6 +432,7 @@ class _Round:
                         listener=self._listener,
                         warm_start=self._warm_start(),
                         head_start=self._head_start,
+                        audit=self._audit,
                     )
         except BaseException as error:
             if not is_interrupt(error):
@@ -460,7 +479,7 @@ class _Round:
         self,
         outcome: Outcome,
         value: ObjectiveVector,
-        bounds: Mapping[str, tuple[int, bool]] | None,
+        bounds: Mapping[str, Bound] | None,
         scheduler: Literal["optimal", "greedy"],
         stats: Stats,
         start: float,
@@ -493,32 +512,3 @@ class _Round:
             }
         )
         return SolvedRound(plan.model_copy(update={"stats": final}), best, self._cluster, end)
-
-
-def _bounds_of_greedy(
-    bounds: Mapping[str, tuple[int, bool]], best: ObjectiveVector, greedy: ObjectiveVector
-) -> dict[str, tuple[int, bool]]:
-    """Return the bounds for an inadmissible greedy outcome that beats every admissible plan found.
-
-    Each bound comes with whether it proves its tier. Tiers in which `best` and greedy still agree keep their
-    bounds. Suppose that they first differ in a tier where `best` schedules 5 pods and greedy 6:
-
-    - If 5 is proven, no admissible plan matches greedy. Its values in this and all later tiers are optimal.
-    - Otherwise these tiers keep their bounds, loosened if greedy's value is beyond them. For example, a later
-      bound of at least 2 evictions becomes 1 if greedy evicts only 1.
-    """
-    merged: dict[str, tuple[int, bool]] = {}
-    differs = is_optimal = False
-    for best_tier, greedy_tier in zip(best.tiers, greedy.tiers, strict=True):
-        bound, proven = bounds[best_tier.name]
-        if not differs and best_tier.cost != greedy_tier.cost:
-            differs, is_optimal = True, proven
-        if is_optimal:
-            merged[best_tier.name] = (greedy_tier.value, True)
-        elif differs:
-            looser_of = max if greedy_tier.sense == "max" else min
-            loose = looser_of(bound, greedy_tier.value)
-            merged[best_tier.name] = (loose, loose == greedy_tier.value)
-        else:
-            merged[best_tier.name] = (bound, proven)
-    return merged

@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..models.errors import BoundContradiction, KubestowError, is_interrupt
+from ..models.errors import KubestowError, is_interrupt
 from .deadline import OutOfTime
 
 if TYPE_CHECKING:
@@ -19,6 +19,11 @@ STRICT_ENV_VAR: Final = "KUBESTOW_STRICT"
 """Environment variable that makes every internal error fatal when it is 1. Tests and benchmarks set it."""
 
 _collectors: ContextVar[tuple[list[str], ...]] = ContextVar("collectors", default=())
+
+
+def is_strict() -> bool:
+    """Whether internal errors and withdrawn bounds are fatal."""
+    return os.environ.get(STRICT_ENV_VAR) == "1"
 
 
 @contextmanager
@@ -49,14 +54,14 @@ def report(notes: Iterable[str]) -> None:
 def containing_errors() -> Iterator[None]:
     """Turn an unexpected error into a note, and continue after the block.
 
-    Input errors, interrupts and contradicted bounds pass through. So does any error if no collector is open.
+    Input errors and interrupts pass through. So does any error if no collector is open.
     """
     try:
         yield
-    except (BoundContradiction, KubestowError, OutOfTime):
+    except (KubestowError, OutOfTime):
         raise
     except Exception as error:
-        if is_interrupt(error) or not _collectors.get() or os.environ.get(STRICT_ENV_VAR) == "1":
+        if is_interrupt(error) or not _collectors.get() or is_strict():
             raise
         frame = traceback.extract_tb(error.__traceback__)[-1]
         last_line = str(error).strip().rpartition("\n")[2]

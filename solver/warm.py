@@ -23,6 +23,7 @@ from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark
 from ..models.snapshot import Snapshot
 from ..models.tiers import PREFERENCES
+from .bounds.bound import Bound, Source
 from .plans.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -37,20 +38,11 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class KnownBound:
-    """A bound on a tier. It holds for plans whose earlier tiers cost at most `given`, or for all if empty."""
-
-    tier: str
-    value: int
-    given: tuple[int, ...]
-
-
-@dataclass(frozen=True)
 class WarmStart:
     """An initial plan, which may be inadmissible, and known bounds for a search."""
 
     start: Outcome | None = None
-    bounds: tuple[KnownBound, ...] = ()
+    bounds: tuple[Bound, ...] = ()
 
     @classmethod
     def of(cls, before: SolvedRound, cluster: Cluster) -> WarmStart:
@@ -94,7 +86,7 @@ def _mapped(before: SolvedRound, cluster: Cluster, move: Move) -> Move | None:
     return Mark(pod) if isinstance(move, Mark) else Leave(pod)
 
 
-def bounds_from(before: SolvedRound, cluster: Cluster) -> Iterator[KnownBound]:
+def bounds_from(before: SolvedRound, cluster: Cluster) -> Iterator[Bound]:
     """Yield an earlier round's bounds if this round is a restriction of it.
 
     The preference tier is omitted, because its value may depend on the pending pods.
@@ -105,7 +97,7 @@ def bounds_from(before: SolvedRound, cluster: Cluster) -> Iterator[KnownBound]:
     for tier in before.plan.tiers:
         if tier.bound is None or tier.name in PREFERENCES:
             return
-        yield KnownBound(tier.name, tier.bound, tuple(given))
+        yield Bound(tier.name, tier.bound, Source.WARM_START, tuple(given))
         given.append(_cost(tier))
 
 

@@ -62,6 +62,17 @@ def metering() -> Iterator[None]:
         meter.reset(token)
 
 
+@contextmanager
+def refunded() -> Iterator[None]:
+    """Set the meter back after a block, so that the block's work does not change the search around it."""
+    running = meter.get() or Meter()
+    units = running.units
+    try:
+        yield
+    finally:
+        running.units = units
+
+
 def thread_pool(workers: int) -> Executor:
     """Return a pool of threads; under a meter, tasks run at once in the calling thread."""
     return _Inline() if is_metering() else ThreadPoolExecutor(workers)

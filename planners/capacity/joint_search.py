@@ -15,6 +15,7 @@ from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Protocol
 
+from ...solver.bounds.bound import Source
 from ...solver.deadline import monotonic
 from ...solver.plans.outcome import Outcome
 from ...solver.search.scheduler import Method
@@ -173,7 +174,7 @@ class JointModel(Method):
         state.commit_candidate()
         bounds = bounds_of_all_purchases(state.incumbent.valuation.tiers, master_bounds)
         for tier, (name, bound) in enumerate(bounds.items()):
-            state.add_bound(name, bound, state.values_above(tier))
+            state.add_bound(name, bound, state.values_above(tier), Source.PURCHASE_MASTER)
         return not any(state.gaps())
 
 

@@ -12,7 +12,7 @@ A certificate names the *version* of the rows that it refers to:
    no new ones are written.
 2. A preemptor may also wait for a terminating pod of any priority, and pods are classified only by the labels
    that selectors read. This is `POOL_RELAXATION_VERSION`.
-3. A different relaxation, with one knapsack for each node, in the package `by_node`.
+3. A different relaxation, with one knapsack for each node, in `framework.certificates`.
 
 This shares no code with the solver, so that an error in the solver cannot be in these rows too. Array shapes
 use N for nodes, P for pods and D for capacity dimensions.
@@ -26,6 +26,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...framework.certificates.dimensions import dimensions
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
@@ -37,7 +38,6 @@ from ...framework.rules.spread import hard_constraints
 from ...framework.rules.victim_levels import charged_level
 from ...models import tiers
 from ...models.certificate import POOL_RELAXATION_VERSION
-from .dimensions import dimensions
 from .program import Program, Row
 
 if TYPE_CHECKING:

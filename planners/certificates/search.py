@@ -21,11 +21,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...framework.certificates.claims import signed_cost
 from ...models.certificate import Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
 from .rounding import SCALE, Rounding, size_multiples, victims_in
-from .verifier import Verifier, signed_cost
+from .verifier import Verifier
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

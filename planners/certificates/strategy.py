@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...framework.certificates.claims import certifiable
 from ...solver.plans.trivial_bounds import trivial_bound
-from .by_node.prover import Prover
 from .search import certificates_of
-from .verifier import certifiable
 
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
@@ -23,18 +22,9 @@ def find_certificates(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[
         for tier in plan.tiers
         if certifiable(cluster, tier) and tier.bound not in (None, trivial_bound(cluster, tier.name))
     ]
-    if not tiers:
-        return []
-    prover = Prover(cluster, plan)
-    certificates: dict[str, Certificate] = {}
-    for proven in (True, False):
-        group = [tier for tier in tiers if (tier.bound == tier.value) == proven]
-        # Try the node relaxation first, starting with the dual values that the search already has. Branch and
-        # cut gets the remaining tiers.
-        for method in (prover.from_known_prices, prover.certify_with_fresh_duals):
-            for tier in (tier for tier in group if tier.name not in certificates):
-                if not deadline.expired and (certificate := method(tier, deadline)):
-                    certificates[tier.name] = certificate
-        missing = [tier for tier in group if tier.name not in certificates]
-        certificates |= {each.tier: each for each in certificates_of(cluster, plan, missing, deadline)}
-    return [certificates[tier.name] for tier in tiers if tier.name in certificates]
+    tiers = [tier for tier in tiers if tier.proof != "certified"]
+    proven, unproven = [t for t in tiers if t.proven], [t for t in tiers if not t.proven]
+    return [
+        *certificates_of(cluster, plan, proven, deadline),
+        *certificates_of(cluster, plan, unproven, deadline),
+    ]

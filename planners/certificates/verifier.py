@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models import tiers
+from ...framework.certificates.claims import InvalidCertificate, certifiable, signed_cost
 from ...models.certificate import POOL_RELAXATION_VERSION
 from .program import Row
 from .relaxation import Relaxation
@@ -36,27 +36,6 @@ _CONDITION: Final = re.compile(r"(.+)(<=|>)(\d{1,18})")
 _ROUNDING: Final = re.compile(
     r"rounding\[pool=(\d\d?),priority=(-?\d{1,10}),slope=(\d{1,9}),size=((?:\d{1,18}:)*\d{1,18})\]"
 )
-
-
-class InvalidCertificate(Exception):
-    """A certificate does not prove its bound."""
-
-
-def signed_cost(tier: Tier, value: int) -> int:
-    """Convert between a tier's value and its cost, which is minimised."""
-    return -value if tiers.sense_of(tier.name) == "max" else value
-
-
-def certifiable(cluster: Cluster, tier: Tier) -> bool:
-    """Whether a certificate can prove a bound on this tier.
-
-    The tier must belong to one priority level, and the cluster must have nodes and fit 64-bit integers.
-    """
-    return (
-        cluster.dtype is np.int64
-        and cluster.n_nodes > 0
-        and bool(tiers.LEVEL_TIER_PATTERN.fullmatch(tier.name))
-    )
 
 
 class Verifier:

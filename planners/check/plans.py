@@ -11,20 +11,21 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
+from ...framework.certificates.claims import InvalidCertificate, certifiable, signed_cost
+from ...framework.certificates.verifier import NodeVerifier
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State
 from ...models import tiers
-from ...models.certificate import NODE_RELAXATION, VERIFIABLE_RELAXATIONS
+from ...models.certificate import FIRST_NODE_RELAXATION, VERIFIABLE_RELAXATIONS
 from ...models.tiers import PREFERENCES
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay, replay_moves
-from ..certificates.by_node.verifier import NodeVerifier
-from ..certificates.verifier import InvalidCertificate, Verifier, certifiable, signed_cost
+from ..certificates.verifier import Verifier
 from ..diagnosis.why.counting import core_by_counting
 from ..diagnosis.why.reasons import Subject, reasons_of
 from .answers import Finding
@@ -127,8 +128,8 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
     verifiers: dict[int, Verifier | NodeVerifier] = {}
     if any(certifiable(cluster, tier) for tier in plan.tiers):
         for version in versions:
-            is_by_node = version == NODE_RELAXATION
-            verifiers[version] = NodeVerifier(cluster) if is_by_node else Verifier(cluster, version)
+            is_by_node = version >= FIRST_NODE_RELAXATION
+            verifiers[version] = NodeVerifier(cluster, version) if is_by_node else Verifier(cluster, version)
     for position, tier in enumerate(plan.tiers):
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"
         greedy_value = greedy_better.get(tier.name)

@@ -95,7 +95,13 @@ def compared(optimal: Plan, greedy: Plan) -> Comparison:
     """Build the comparison of two plans of the same round."""
     tiers = tuple(
         ComparedTier(
-            name=o.name, sense=o.sense, optimal=o.value, bound=o.bound, proven=o.proven, greedy=g.value
+            name=o.name,
+            sense=o.sense,
+            optimal=o.value,
+            bound=o.bound,
+            proven=o.proven,
+            greedy=g.value,
+            proof=o.proof,
         )
         for o, g in zip(optimal.tiers, greedy.tiers, strict=True)
     )

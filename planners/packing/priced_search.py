@@ -20,6 +20,7 @@ from ...solver.search.relaxation_methods import ColumnGeneration, Dive, IntegerP
 from ...solver.search.relaxed_problem import RelaxedProblem
 
 if TYPE_CHECKING:
+    from ...solver.bounds.bound import Source
     from ...solver.search.scheduler import Method
     from ...solver.search.state import SearchState
     from .priced_model import PricedModel
@@ -76,7 +77,7 @@ class PricedSearch(RelaxedProblem):
             priced.max_cost_of_value(name, value) for name, value in values if name in modelled_tiers
         )
 
-    def add_bound(self, tier: int, cost: int) -> None:
+    def add_bound(self, tier: int, cost: int, source: Source) -> None:
         """Record a lower bound on a tier's cost as a bound on its value."""
         state, name = self.state, self.state.names[tier]
         # `state.costs` may be those of a *candidate*: a solution of local search that has not been replayed.
@@ -86,4 +87,4 @@ class PricedSearch(RelaxedProblem):
         if has_candidate:
             cost = min(cost, self.costs(tier)[-1])
         value_bound = self.model(tier).bound(name, cost)
-        state.add_bound(name, value_bound, state.values_above(tier))
+        state.add_bound(name, value_bound, state.values_above(tier), source)

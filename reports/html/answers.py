@@ -94,6 +94,7 @@ def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
                 "bound": best.bound,
                 "gap": None if best.bound is None else abs(best.bound - best.value),
                 "proven": best.proven,
+                "proof": best.proof,
                 "first": best.name == first_difference,
                 "zero": all(_is_trivial(tier) for tier in tiers),
             }

@@ -164,10 +164,11 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
 def _tier_row(tier: ComparedTier, is_first_difference: bool, given: int | None) -> tuple[RenderableType, ...]:
     style = "bold" if is_first_difference else ""
     bound = "" if tier.bound is None else str(tier.bound)
+    evidence = tier.proof if tier.proven else "open"
     return (
         Text(tier.name, style=style),
         Text(str(tier.optimal), style=style),
-        Text(bound if tier.proven else f"{bound} (open)", style="" if tier.proven else "yellow"),
+        Text(f"{bound} ({evidence})" if evidence else bound, style="" if tier.proven else "yellow"),
         Text(str(tier.greedy), style=style),
         *([] if given is None else [Text(str(given), style=style)]),
         Text("<- first difference" if is_first_difference else "", style="bold yellow"),

@@ -20,7 +20,7 @@ from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
 from ..terminal.section import RowGroup
-from ..terminal.text import count, listed, without_node_counts
+from ..terminal.text import count, listed, proven_text, without_node_counts
 from ..terminal.view import EVERYTHING, View
 
 INADMISSIBLE: Final = (
@@ -159,7 +159,7 @@ def _tiers(plan: Plan) -> list[RenderableType]:
             tier.name,
             str(tier.value),
             "" if tier.bound is None else str(tier.bound),
-            Text("proven", style="green") if tier.proven else "",
+            Text(proven_text(tier.proof), style="green") if tier.proven else "",
         )
         for tier in plan.tiers
         if not _is_trivial(tier)

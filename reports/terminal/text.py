@@ -56,3 +56,8 @@ class LongText(str):
         if len(items) <= _MAX_ITEMS:
             return str(self)
         return ", ".join([*items[:2], f"({len(items) - 4} more)", *items[-2:]])
+
+
+def proven_text(proof: str | None) -> str:
+    """Label a proven tier with its kind of proof, which a document of an earlier release lacks."""
+    return f"proven ({proof})" if proof else "proven"

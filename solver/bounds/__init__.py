@@ -1,1 +1,1 @@
-"""Bounds from linear relaxations, safe against rounding."""
+"""The type of all bounds, and bounds from linear relaxations that are safe against rounding."""

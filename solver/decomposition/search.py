@@ -33,12 +33,15 @@ from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
 from .. import failures
+from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
-from ..search.array_search import bound_open_tiers
+from ..plans.trivial_bounds import counted_bounds
+from ..proofs.audit import Audit
+from ..search.array_search import bound_open_tiers, new_relaxation
 from ..search.incumbent import Incumbent
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
@@ -77,11 +80,11 @@ _BOUNDING_SHARE = 0.07
 
 @dataclass(frozen=True)
 class RoundResult:
-    """A round's best plan, each tier's (bound, whether attained), and the search history."""
+    """A round's best plan, each tier's bound, and the search history."""
 
     best: Outcome
     valuation: ObjectiveVector
-    bounds: Mapping[str, tuple[int, bool]]
+    bounds: Mapping[str, Bound]
     variables: int
     constraints: int
     interrupted: bool
@@ -100,12 +103,13 @@ def search_round(
     listener: ProgressListener = ignore_progress,
     warm_start: WarmStart = COLD,
     head_start: BackgroundSearch | None = None,
+    audit: Audit | None = None,
 ) -> RoundResult:
     """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
     `greedy` is the starting plan, and is repaired if it is inadmissible. `start` is the round's start on the
     monotonic clock. The bounds of `warm_start` apply only if the round is not split. `head_start` is a local
-    search of the round that is already running.
+    search of the round that is already running. `audit` is the caller's, if that checks the answer.
     """
     deadline = Deadline(start + options.time_limit)
     try:
@@ -124,18 +128,20 @@ def search_round(
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(MIN_PART_WEIGHT if min_weight is None else min_weight, weight // MAX_PARTS))
     if len(parts) < 2:
-        search = RoundSearch(problem, options, progress, start, listener=listener, head_start=head_start)
+        search = RoundSearch(
+            problem, options, progress, start, listener=listener, head_start=head_start, audit=audit
+        )
         search.run([greedy], warm_start)
         return RoundResult(
             search.best,
             search.valuation,
-            search.bounds_with_status(),
+            search.state.incumbent.bounds(),
             *search.size,
             interrupted=search.interrupted,
             points=search.points,
             methods=search.state.statistics(),
         )
-    return _PartSearches(problem, greedy, options, progress, start, warm_start).search(parts)
+    return _PartSearches(problem, greedy, options, progress, start, warm_start, audit).search(parts)
 
 
 def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> bool:
@@ -150,7 +156,12 @@ def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrup
     """Return the result of a round that there was no time to search."""
     result = result_without_search(cluster, greedy, prefer)
     return RoundResult(
-        result.best, result.valuation, result.proven(), variables=0, constraints=0, interrupted=interrupted
+        result.best,
+        result.valuation,
+        counted_bounds(cluster, result.bounds),
+        variables=0,
+        constraints=0,
+        interrupted=interrupted,
     )
 
 
@@ -206,7 +217,9 @@ class _PartSearches:
         progress: ProgressCallback | None,
         start: float,
         warm_start: WarmStart,
+        audit: Audit | None,
     ) -> None:
+        self._audit = audit or Audit(problem.cluster, options)
         self._problem = problem
         self._cluster = cluster = problem.cluster
         self._greedy = greedy
@@ -298,7 +311,7 @@ class _PartSearches:
         """Unite the parts' plans and add up their bounds. If a gap remains, try to bound the whole round."""
         best = unite([result.best for result in results])
         valuation = evaluate_outcome(self._cluster, best, self._options.prefer)
-        incumbent = Incumbent(self._cluster, best, valuation)
+        sums = {}
         empty_values = self._empty_plan.by_name()
         part_bounds = bounds_of_parts(empty_values, results)
         for k, (tier, bounds) in enumerate(zip(valuation.tiers, part_bounds, strict=True)):
@@ -311,19 +324,20 @@ class _PartSearches:
             bound = sum(bounds) - constant
             if tier.sense == "min":
                 bound = max(0, bound)  # a minimised tier is never negative
-            incumbent.add_bound(tier.name, bound, valuation.costs[:k])
-        if incumbent.bounds() != valuation.by_name() and not interrupted:
+            sums[tier.name] = Bound(tier.name, bound, Source.COMPONENTS, valuation.costs[:k])
+        incumbent = Incumbent.inheriting(self._cluster, best, valuation, sums)
+        if any(incumbent.bound(tier.name) != tier.value for tier in valuation.tiers) and not interrupted:
             # Use the time that was reserved for bounding the round as a whole.
             deadline = max(self._deadline, Deadline.after(0)).extended_by(self._bounding_seconds)
             with failures.containing_errors(), suppress(OutOfTime), deadline.enforced():
-                bound_open_tiers(self._problem, incumbent, self._options.seed, deadline)
+                if relaxation := new_relaxation(self._problem, self._options.seed, deadline):
+                    self._audit.relaxation = relaxation
+                    bound_open_tiers(relaxation, incumbent, deadline)
         records = [self._record(k, part) for k, part in enumerate(results)]
         return RoundResult(
             best,
             valuation,
-            bounds={
-                name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()
-            },
+            bounds=incumbent.bounds(),
             variables=sum(result.variables for result in results),
             constraints=sum(result.constraints for result in results),
             interrupted=interrupted,

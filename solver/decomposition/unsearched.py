@@ -35,11 +35,6 @@ class Unsearched:
     valuation: ObjectiveVector
     bounds: Mapping[str, int]
 
-    def proven(self) -> dict[str, tuple[int, bool]]:
-        """Tier -> (bound, whether the plan attains it)."""
-        values = self.valuation.by_name()
-        return {name: (bound, bound == values[name]) for name, bound in self.bounds.items()}
-
 
 def result_without_search(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
     """Return trivial bounds, with greedy's outcome if it is admissible."""

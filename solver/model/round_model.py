@@ -93,7 +93,7 @@ class RoundModel:
         self._rows: Rows | None = None
         self._submodels: Submodels | None = None
         self._n_constraints_read = 0  # how many of the constraints are in `_rows`
-        self._range_rows: dict[str, int] = {}  # the constraint of each tier that `set_ranges` has limited
+        self._range_rows: dict[str, int] = {}  # the constraint of each tier that has been limited
         self.reading_seconds = 0.0
         self.context = encode(self.problem, self.options.prefer, self.listener)
         self.goals = {g.name: g for g in self.context.goals}
@@ -134,16 +134,17 @@ class RoundModel:
         model = self.context.model
         model.add(expression >= value if goal.sense == "max" else expression <= value)
 
-    def set_ranges(self, ranges: Mapping[str, tuple[int | None, int | None]]) -> None:
-        """Restrict some tiers to (lowest, highest) ranges, which replace those of the previous call."""
+    def require_at_least_as_good(self, values: Mapping[str, int]) -> None:
+        """Require some tiers to be no worse than `values`, which replace those of the previous call."""
         proto = self.context.model.proto
-        for name in {**self._range_rows, **ranges}:  # a tier that is no longer in `ranges` becomes unbounded
+        for name in {**self._range_rows, **values}:  # a tier that is no longer in `values` becomes unbounded
             if name not in self.goals:
                 continue
             terms = self.goals[name].terms
-            lowest, highest = ranges.get(name, (None, None))
-            low = LOWEST if lowest is None else lowest - terms.constant
-            high = HIGHEST if highest is None else highest - terms.constant
+            low, high = LOWEST, HIGHEST
+            if name in values:
+                limit = values[name] - terms.constant
+                low, high = (limit, high) if self.goals[name].sense == "max" else (low, limit)
             if name not in self._range_rows:
                 self._range_rows[name] = self.constraints
                 add_row(self.context.model, terms.coefficients, terms.variables, low, high)
@@ -249,11 +250,13 @@ class RoundModel:
         seconds: float,
         listener: Callable[[int | None, int | None], None],
         workers: int = 0,
+        target: int | None = None,
     ) -> SearchResult:
         """Optimise adjacent tiers as one weighted sum, which the caller keeps within `WEIGHT_LIMIT`.
 
         `listener` receives the first tier's value and bound at each new solution. If `workers` is 0, the
-        options give their number. A single worker is deterministic unless it times out.
+        options give their number. A single worker is deterministic unless it times out. The search ends
+        early if the first tier attains `target`.
         """
         model = self.context.model
         objective = WeightedSum([self.goals[n] for n in names])
@@ -267,6 +270,8 @@ class RoundModel:
 
         def report(best: cpsat.Incumbent) -> None:
             listener(objective.first_value(best.objective_value), objective.first_bound(best.bound))
+            if objective.first_value(best.objective_value) == target:
+                best.stop_search()
 
         result = cpsat.solve(
             solver, model, if_infeasible="proof", if_interrupted="return", on_solution=report

@@ -12,10 +12,12 @@ make this tightest are the dual values of the cutting-stock LP over all cards (G
 from __future__ import annotations
 
 import math
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...models.checkpoints import with_checkpoints
 from ..backends.lp import LinearProgram
 
 if TYPE_CHECKING:
@@ -37,6 +39,9 @@ _MIN_GAIN: Final = 1.001
 _LEVELS: Final = 3
 _ROUNDS: Final = 150
 _LP_SECONDS: Final = 1.0
+# How many sizes of shares get a dimension for evictions, and its units for one share.
+_SLOT_SIZES: Final = 3
+_SLOT: Final = 60
 
 
 def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
@@ -44,6 +49,7 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     shares, classes = model.shares, model.problem.classes
     if not shares.cards:
         return
+    yield from _eviction_dimensions(model)
     capacities = shares.free.copy()  # by node and card, once all victims have left
     # The array model's classes are the pending ones, followed by those of victims.
     released = shares.release * model.class_size[model.n_pod_classes :, None]
@@ -67,6 +73,37 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
             pod_demand = f[np.minimum(sizes, capacities.max())] * shares.n_cards
             victim_demand = f[releases].sum(axis=1)
             yield np.append(pod_demand, victim_demand), f[capacities].sum(axis=1)
+
+
+def _eviction_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
+    """Yield dimensions that count *slots*: how many shares of one size the free part of each card holds.
+
+    Running pods cannot change their card, so free capacity on different cards never adds up to a slot. A
+    victim releases the most slots per eviction that any set of its card's victims does.
+    """
+    shares, first = model.shares, model.n_pod_classes
+    nodes, n_pods = model.victim_node[first:], model.class_size[first:]
+    victims_by_card = defaultdict(list)
+    for victim, card in np.argwhere(shares.release).tolist():
+        victims_by_card[nodes[victim], card] += [victim] * n_pods[victim]
+    sizes = np.unique(shares.amount_per_card[shares.amount_per_card > 0])
+    if not victims_by_card or not len(sizes):
+        return
+    sizes = sizes[:: math.ceil(len(sizes) / _SLOT_SIZES), None]
+    released = np.zeros((len(sizes), len(nodes)), dtype=np.int64)
+    for (node, card), victims in with_checkpoints(victims_by_card.items()):
+        free, largest_first = shares.free[node, card], -np.sort(-shares.release[victims, card])
+        gained = (free + np.cumsum(largest_first)) // sizes - free // sizes
+        per_eviction = -(-_SLOT * gained // np.arange(1, len(victims) + 1))  # rounded up
+        released[:, np.unique(victims)] += per_eviction.max(axis=1, keepdims=True)
+    for size, victim_demand in zip(sizes, released, strict=True):
+        capacity = _SLOT * (shares.free // size).sum(axis=1)
+        np.add.at(capacity, nodes, victim_demand * n_pods)
+        if max(capacity.max(), _SLOT * shares.amount_per_card.max() // size) < 2**40:  # exact as floats
+            yield (
+                np.append(_SLOT * (shares.amount_per_card // size) * shares.n_cards, victim_demand),
+                capacity,
+            )
 
 
 def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:

@@ -86,6 +86,8 @@ class DualBound:
     prices : float array
         The dual values behind it, without the capacity rows. The linear form has no class rows, so each
         class's entry then holds the cost of its block.
+    from_patterns : bool
+        Whether it comes from the pattern form, whose knapsacks have rules that no row states.
     """
 
     constant: float
@@ -93,6 +95,7 @@ class DualBound:
     tight: dict[int, int]
     step: int
     prices: FloatVector
+    from_patterns: bool = False
 
     def value(self, given: Sequence[int]) -> float:
         """Return the bound, before rounding, for plans that cost at most `given` in the tiers above."""
@@ -461,5 +464,10 @@ class Master:
         self.knapsack_gap = float(m.block_gap @ self.multiplicity)
         multipliers = tuple(self.prices[1 : self.tier].tolist())
         return DualBound(
-            float(constant), multipliers, self.tight_tiers, int(program.tier_granularity[self.tier]), prices
+            float(constant),
+            multipliers,
+            self.tight_tiers,
+            int(program.tier_granularity[self.tier]),
+            prices,
+            self.patterns,
         )

@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
     from .columns import Columns
-    from .program import Program
 
 # Iterations without progress after which the linear form hands over to patterns.
 _LINEAR_PATIENCE: Final = 4
@@ -141,11 +140,11 @@ class NodeRelaxation:
     """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`."""
 
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
-        self._model = model
+        self.model = model
         self._kernel = kernel
         self._random = np.random.default_rng(seed)
-        self._program = build_program(model)
-        self._is_wide = self._program.n_types > 2 * _SAMPLED_NODES
+        self.program = build_program(model)
+        self._is_wide = self.program.n_types > 2 * _SAMPLED_NODES
         self._searches: dict[int, _TierSearch] = {}
         self._dual_bounds: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
@@ -157,20 +156,15 @@ class NodeRelaxation:
 
     def _unavoidable_cost(self, given: Sequence[int]) -> int:
         """Return a tier's cost for the pods that no plan places. The program numbers tiers from 1."""
-        return int(self._program.unavoidable_cost[len(given) + 1])
+        return int(self.program.unavoidable_cost[len(given) + 1])
 
     def capacity_prices(self, given: Sequence[int]) -> FloatMatrix | None:
         """Return a tier's dual values of the capacities, if any is positive. Any thread may call this."""
         return self._capacity_prices.get(len(given))
 
-    def best_dual_bound(self, given: Sequence[int]) -> tuple[ArrayModel, Program, DualBound | None]:
-        """Return a tier's best dual bound, with the model and the program that its prices refer to."""
-        dual_bounds = self._dual_bounds.get(len(given), ())
-        return (
-            self._model,
-            self._program,
-            max(dual_bounds, key=lambda dual_bound: dual_bound.value(given), default=None),
-        )
+    def best_dual_bound(self, given: Sequence[int]) -> DualBound | None:
+        """Return a tier's best dual bound."""
+        return max(self._dual_bounds.get(len(given), ()), key=lambda each: each.value(given), default=None)
 
     def has_first_bound(self, given: Sequence[int]) -> bool:
         """Whether a tier's linear form is nearly solved. Its bound is of no use before that."""
@@ -185,7 +179,7 @@ class NodeRelaxation:
         If a tier above is *tight*, at its unavoidable cost, the master fixes at 0 the evictions that would
         cost there. So a master can be reused for other costs above only if the same tiers are tight.
         """
-        search, unavoidable = self._searches.get(len(given)), self._program.unavoidable_cost
+        search, unavoidable = self._searches.get(len(given)), self.program.unavoidable_cost
         tight = {tier for tier, cost in enumerate(given, start=1) if cost <= unavoidable[tier]}
         return search is not None and search.linear.tight_tiers.keys() == tight
 
@@ -204,7 +198,7 @@ class NodeRelaxation:
                 return False
             self._iterate(search, deadline)
             if search.patterns is None and self.has_first_bound(given):
-                prices = search.linear.capacity_prices(self._model.demand.shape[1])
+                prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
                     self._capacity_prices[len(given)] = prices
         return True
@@ -233,7 +227,7 @@ class NodeRelaxation:
         search.dived_at = cost
         assert master is not None
         if search.plateau is None or search.plateau.cost != cost:
-            search.plateau = _Plateau(master.patterns_of(*counts_of(self._model, self._program, plan)), cost)
+            search.plateau = _Plateau(master.patterns_of(*counts_of(self.model, self.program, plan)), cost)
         style = _DIVES[number % len(_DIVES)]
         unchanged = patterns_to_keep(master, search.plateau.patterns, style.nodes, self._random)
         cutoff = cost + 0.5  # costs are integers, so this allows the plan's cost and no more
@@ -245,24 +239,24 @@ class NodeRelaxation:
             search.plateau = _Plateau(result.patterns, cost)
             return None
         search.plateau = None
-        return from_patterns(self._model, master, result.patterns, plan)
+        return from_patterns(self.model, master, result.patterns, plan)
 
     @cached_property
     def integer(self) -> IntegerSearch:
         """The searches on the integer form of the same program."""
-        return IntegerSearch(self._model, self._program, self._random)
+        return IntegerSearch(self.model, self.program, self._random)
 
     def can_branch(self, given: Sequence[int]) -> bool:
         """Whether a tier has started, and its integer form is small enough."""
         if not self.has_started(given):
             return False
-        return count_pairs(self._program, self._searches[len(given)].linear.upper) <= MAX_PAIRS
+        return count_pairs(self.program, self._searches[len(given)].linear.upper) <= MAX_PAIRS
 
     def _new_master(self, given: Sequence[int], start: Assignment, *, patterns: bool) -> Master:
         master = Master(
-            self._program, given, self._kernel, int(self._random.integers(2**32)), patterns=patterns
+            self.program, given, self._kernel, int(self._random.integers(2**32)), patterns=patterns
         )
-        master.start_from(*counts_of(self._model, self._program, start))
+        master.start_from(*counts_of(self.model, self.program, start))
         return master
 
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
@@ -300,7 +294,7 @@ class NodeRelaxation:
         elif self._is_wide:
             for _ in range(_SAMPLED_ITERATIONS):
                 master.solve_restricted()
-                master.price_on(self._random.permutation(self._program.n_types)[:_SAMPLED_NODES])
+                master.price_on(self._random.permutation(self.program.n_types)[:_SAMPLED_NODES])
         master.solve_restricted()
         if (dual_bound := master.price(_QUICK_EFFORT, deadline)) is None:
             return

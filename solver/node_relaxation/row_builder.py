@@ -220,9 +220,10 @@ def add_quota_rows(builder: RowBuilder) -> None:
     """Add `charges of placed pods - releases of victims <= limit` for each quota."""
     model = builder.model
     # `placed` has (class, the nodes on which it is charged, amount), and `released` (victim class, amount).
-    for _, placed, released, limit in with_checkpoints(model.costs.quotas):
+    for name, placed, released, limit, without in with_checkpoints(model.costs.quotas):
         unit = gcd(*(amount for _, _, amount in placed), *(amount for _, amount in released)) or 1
         victims = (([model.n_pod_classes + v.index], -amount // unit) for v, amount in released)
+        builder.label("quota", (name, unit, without))
         row = builder.add_row(limit // unit, *victims)
         for cls, charged_nodes, amount in placed:
             key = CLUSTER_KEY

@@ -229,6 +229,7 @@ def _add_equivalent_gangs(
     domain_of_node = model.keys.domains[gang.key]
     feasible_nodes = np.logical_or.reduce([builder.masks[role[0]] for role in roles])
     zeros = [0] * model.keys.sizes[gang.key]
+    builder.label("starts")
     total_row = builder.add_row(len(gangs))
     builder.label("quorum", roles[0], gang.key)
     quorum_row = builder.add_rows(zeros, gang.key, (classes, -1))

@@ -24,9 +24,9 @@ from ...models.plan import (
     Plan,
     Stats,
     Step,
-    Tier,
     Unschedulable,
 )
+from ..bounds.bound import Bound, tiers_of
 from .apply import apply_moves
 from .device_allocations import allocation_documents
 from .objective import ObjectiveVector, end_state
@@ -43,7 +43,7 @@ def build_plan(
     cluster: Cluster,
     outcome: Outcome,
     valuation: ObjectiveVector,
-    bounds: Mapping[str, tuple[int, bool]] | None,
+    bounds: Mapping[str, Bound] | None,
     scheduler: Literal["optimal", "greedy", "given"],
     stats: Stats,
 ) -> Plan:
@@ -52,13 +52,10 @@ def build_plan(
     Parameters
     ----------
     bounds : mapping or None
-        Tier -> (bound, proven); None for the greedy baseline, which proves nothing.
+        Each tier's bound; None for the greedy baseline, which proves nothing.
     """
     keys, names = [p.key for p in cluster.pods], cluster.node_names
-    tiers = []
-    for tier in valuation.tiers:
-        bound, proven = (None, False) if bounds is None else bounds[tier.name]
-        tiers.append(Tier(name=tier.name, sense=tier.sense, value=tier.value, bound=bound, proven=proven))
+    tiers = tiers_of(valuation, bounds)
     evictions = _evictions(cluster, outcome, valuation)
     domains = placements_of(cluster, outcome.placed, outcome.victims)
     steps = steps_of(cluster, outcome)
@@ -72,7 +69,8 @@ def build_plan(
         instance=cluster.snapshot.name,
         scheduler=scheduler,
         status="OPTIMAL" if all(t.proven for t in tiers) else "FEASIBLE",
-        tiers=tuple(tiers),
+        tiers=tiers,
+        certificates=tuple(bound.certificate for bound in (bounds or {}).values() if bound.certificate),
         steps=steps,
         bindings=tuple(
             Binding(pod=keys[i], node=names[n])

@@ -11,8 +11,11 @@ from typing import TYPE_CHECKING
 from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
+from ..bounds.bound import Bound, Source
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ...framework.index.cluster import Cluster
 
 
@@ -27,3 +30,8 @@ def trivial_bound(cluster: Cluster, name: str) -> int:
     # Both counters give 0 for any other tier, which is a cost.
     waiting = Counter(tiers.scheduled(cluster.pods[i].priority) for i in cluster.pending)
     return waiting[name] + placed_weight(cluster, cluster.pending)[name]
+
+
+def counted_bounds(cluster: Cluster, names: Iterable[str]) -> dict[str, Bound]:
+    """Return the trivial bound of each of some tiers."""
+    return {name: Bound(name, trivial_bound(cluster, name), Source.COUNTING) for name in names}

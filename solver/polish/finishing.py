@@ -1,4 +1,4 @@
-"""Apply the final passes to the result of a search, and keep its bounds valid."""
+"""Apply the final passes to the result of a search. Its bounds keep their assumptions."""
 
 from __future__ import annotations
 
@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING
 
 from ..deadline import OutOfTime
 from ..failures import containing_errors
-from ..plans.trivial_bounds import trivial_bound
-from ..search.incumbent import Incumbent
 from .candidate import EditablePlan
 from .relocation import relocate
 from .reprieve import drop_needless_waits, reprieve
@@ -32,7 +30,7 @@ def polished(
     pass keeps the edits that it has verified.
     """
     plan = EditablePlan(cluster, result.best, result.valuation, prefer)
-    proven = all(attained for _, attained in result.bounds.values())
+    proven = all(result.bounds[tier.name].value == tier.value for tier in result.valuation.tiers)
     if not proven:
         with containing_errors(), suppress(OutOfTime):
             reprieve(plan)
@@ -44,12 +42,4 @@ def polished(
                 reprieve(plan)
     with containing_errors(), suppress(OutOfTime):
         drop_needless_waits(plan)
-    search_costs, bounds = result.valuation.costs, result.bounds
-    if plan.value.costs != search_costs:
-        # A tier improved. Each bound assumed the search's values for the earlier tiers, so recompute them.
-        incumbent = Incumbent(cluster, plan.outcome, plan.value)
-        for k, tier in enumerate(plan.value.tiers):
-            incumbent.add_bound(tier.name, trivial_bound(cluster, tier.name))
-            incumbent.add_bound(tier.name, bounds[tier.name][0], search_costs[:k])
-        bounds = {name: (bound, bound == incumbent.value(name)) for name, bound in incumbent.bounds().items()}
-    return replace(result, best=plan.outcome, valuation=plan.value, bounds=bounds)
+    return replace(result, best=plan.outcome, valuation=plan.value)

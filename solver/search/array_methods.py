@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable
 
     from ..arrays.model import Assignment
+    from ..bounds.bound import Source
     from ..local.search import LocalSearch
     from ..node_relaxation.relaxation import NodeRelaxation
     from .array_search import ArraySearch
@@ -130,11 +131,14 @@ class RelaxedRound(RelaxedProblem):
             return best.assignment
         return assignment_of(self._local.model, self.state.incumbent.best)
 
-    def add_bound(self, tier: int, cost: int) -> None:
+    def add_bound(self, tier: int, cost: int, source: Source) -> None:
         """Record a lower bound on a tier's cost in the array model."""
         state = self.state
         state.add_bound(
-            state.names[tier], self._local.model.costs.value_of_cost(tier + 1, cost), state.values_above(tier)
+            state.names[tier],
+            self._local.model.costs.value_of_cost(tier + 1, cost),
+            state.values_above(tier),
+            source,
         )
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:

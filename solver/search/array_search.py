@@ -16,11 +16,11 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...framework.index.caches import Dependency, cached
 from ...models import tiers
 from ..arrays.costs import build_costs
 from ..arrays.decoding import assignment_of, decode
 from ..arrays.model import OUT, ArrayModel, build_model
+from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, monotonic, uninterrupted
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel import search as search_kernel
@@ -37,7 +37,6 @@ if TYPE_CHECKING:
 
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools
-    from ...framework.index.cluster import Cluster
     from ..local.walk import Solution
     from ..options import SolveOptions
     from ..ordering.deferring import Attempt
@@ -77,15 +76,6 @@ def array_model(problem: Problem) -> ArrayModel | None:
     return problem.memo("array model", build)
 
 
-@cached(Dependency.STRUCTURE)
-def kept_relaxations(cluster: Cluster) -> list[NodeRelaxation]:
-    """Return the list in which a search leaves its relaxation for the certifier, which takes it out.
-
-    The cache makes this the same list at every call for one cluster.
-    """
-    return []
-
-
 def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline) -> LocalSearch | None:
     """Return a local search, or None if the round has no array model or the kernel is not ready."""
     kernel = load_kernel(search_kernel, deadline)
@@ -95,12 +85,19 @@ def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline
     return None if model is None else LocalSearch(model, kernel, options.seed)
 
 
-def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline: Deadline) -> None:
-    """Bound each open tier by the node relaxation, given the best plan's values above it."""
-    kernel = load_kernel(relaxation_kernel, deadline)
+def new_relaxation(
+    problem: Problem, seed: int, deadline: Deadline, *, optional: bool = False
+) -> NodeRelaxation | None:
+    """Return a round's node relaxation, or None if it has no array model or the kernel is not ready."""
+    kernel = load_kernel(relaxation_kernel, deadline, optional=optional)
     if kernel is None or (model := array_model(problem)) is None:
-        return
-    relaxation = NodeRelaxation(model, kernel, seed)
+        return None
+    return NodeRelaxation(model, kernel, seed)
+
+
+def bound_open_tiers(relaxation: NodeRelaxation, incumbent: Incumbent, deadline: Deadline) -> None:
+    """Bound each open tier by the node relaxation, given the best plan's values above it."""
+    model = relaxation.model
     start = assignment_of(model, incumbent.best)
     names = model.costs.names[:-1]  # the relaxation does not describe `fallback`
     costs = [
@@ -110,7 +107,7 @@ def bound_open_tiers(problem: Problem, incumbent: Incumbent, seed: int, deadline
     for done, k in enumerate(open_tiers):
         relaxation.improve(costs[:k], costs[k], start, deadline.fraction(1 / (len(open_tiers) - done)))
         bound = model.costs.value_of_cost(k + 1, relaxation.bound(costs[:k]))
-        incumbent.add_bound(names[k], bound, incumbent.valuation.costs[:k])
+        incumbent.add_bound(Bound(names[k], bound, Source.NODE_RELAXATION, incumbent.valuation.costs[:k]))
 
 
 class ArraySearch:
@@ -172,8 +169,6 @@ class ArraySearch:
         if self.relaxation is None and local and (kernel := load_kernel(relaxation_kernel, state.deadline)):
             self.relaxation = NodeRelaxation(local.model, kernel, state.options.seed)
             local.prices = self.relaxation.capacity_prices
-            if state.options.certifier and not state.problem.partial:  # certificates are for whole rounds
-                kept_relaxations(state.problem.cluster).append(self.relaxation)
         return self.relaxation
 
     def array_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
@@ -199,7 +194,9 @@ class ArraySearch:
         name, incumbent = self._state.names[len(given)], self._state.incumbent
         bound = incumbent.bound(name, self._plan_costs(given))
         cost = 0 if bound is None else self.local.model.costs.cost_of_value(len(given) + 1, bound)
-        return cost if self.relaxation is None else max(cost, self.relaxation.bound(given))
+        if self.relaxation is None or Source.NODE_RELAXATION in incumbent.withdrawn:
+            return cost
+        return max(cost, self.relaxation.bound(given))
 
     # -- candidates --
 
@@ -249,7 +246,10 @@ class ArraySearch:
         ]
         for k, name in enumerate(model.costs.names):
             state.add_bound(
-                name, model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k])), above[:k]
+                name,
+                model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k])),
+                above[:k],
+                Source.NODE_RELAXATION,
             )
 
     def commit_candidate(self) -> None:

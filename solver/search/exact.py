@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..backends.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
+from ..bounds.bound import Source
 from ..bounds.lp_relaxation import lp_bound
 from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from .state import SearchState
 
 # Seconds to build the model, for each of its placement and eviction variables.
-_SECONDS_PER_DECISION: Final = 1e-4
+SECONDS_PER_DECISION: Final = 1e-4
 # Share of the time for the first search of a small model, which has one worker and so is repeatable.
 _FIRST_SHARE: Final = 0.1
 # Share of the time limit, and the most seconds, that are kept for ordering the last solution.
@@ -65,7 +66,7 @@ class ModelMethod(Method):
 
     def first_budget(self, tier: int) -> float:
         """Return enough time to build the model."""
-        return 0.25 + _SECONDS_PER_DECISION * self.state.estimated_variables
+        return 0.25 + SECONDS_PER_DECISION * self.state.estimated_variables
 
     def _prepare(self, tier: int, deadline: Deadline) -> tuple[list[str], Deadline]:
         """Fix the tiers above at the plan's values; return the tiers to search together, and a deadline."""
@@ -73,14 +74,9 @@ class ModelMethod(Method):
         model = state.model
         state.commit_candidate()
         name = state.names[tier]
-        senses = {t.name: t.sense for t in state.incumbent.valuation.tiers}
-        state.add_bound(name, state.trivial_bound(name), ())
-        # A range is (lowest, highest). The tiers above must be no worse, and this one cannot beat its bound.
-        ranges = {
-            n: (value, None) if senses[n] == "max" else (None, value) for n, value in state.values_above(tier)
-        }
-        bound = state.bound(name)
-        model.set_ranges({**ranges, name: (None, bound) if senses[name] == "max" else (bound, None)})
+        state.add_bound(name, state.trivial_bound(name), (), Source.FEASIBLE_NODES)
+        # The model gets no bound from another source, so its own bounds do not depend on one.
+        model.require_at_least_as_good(dict(state.values_above(tier)))
         is_large = state.is_large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
         joint_tiers = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
@@ -137,23 +133,27 @@ class WholeModel(ModelMethod):
             # Extend the best plan to all variables of the model, as a hint.
             plan = count_by_class(state.problem, state.incumbent.best)
             if model.solve_auxiliaries(*plan, goals, state.deadline.remaining) is Completion.REFUSED:
-                raise state.incumbent.contradiction("the model refuses a plan that passes every filter")
+                state.incumbent.withdraw(Source.CP_SAT, "the model refuses a plan that passes every filter")
+                return False
             state.report(name, state.value(name), None)
+            # CP-SAT may be unable to prove another method's bound, so it stops when it attains that.
+            target = None if state.bound(name) == state.trivial_bound(name) else state.bound(name)
             result = model.search(
-                goals, deadline.remaining, lambda v, bound: state.report(name, v, bound), workers
+                goals, deadline.remaining, lambda v, bound: state.report(name, v, bound), workers, target
             )
             state.interrupted |= result.interrupted
             if result.infeasible:
-                raise state.incumbent.contradiction("the model has no solution although a plan is known")
+                state.incumbent.withdraw(Source.CP_SAT, "the model has no solution although a plan is known")
+                return False
             if result.bound is not None:
-                state.add_bound(name, result.bound, above)
+                state.add_bound(name, result.bound, above, Source.CP_SAT)
             if result.solution is None:
                 break
             decoded = state.decode(result.solution, state.names[: tier + len(joint_tiers)])
             if result.optimal and decoded is Decoded.ATTAINED:  # its values are lexicographically optimal
                 values = [(each, result.solution.goals.get(each, 0)) for each in joint_tiers]
                 for k, (each, value) in enumerate(values):
-                    state.add_bound(each, value, [*above, *values[:k]])
+                    state.add_bound(each, value, [*above, *values[:k]], Source.CP_SAT)
             if decoded is not Decoded.EXCLUDED:
                 return not result.optimal
         return True
@@ -252,5 +252,10 @@ class LinearRelaxation(ModelMethod):
             )
         state.interrupted |= interrupted
         if bound is not None:
-            state.add_bound(name, goal.terms.constant + (bound if goal.sense == "min" else -bound), above)
+            state.add_bound(
+                name,
+                goal.terms.constant + (bound if goal.sense == "min" else -bound),
+                above,
+                Source.LP_RELAXATION,
+            )
         return monotonic() - start >= 0.9 * seconds  # whether the LP ran into its time limit

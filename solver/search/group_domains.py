@@ -9,6 +9,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
+from ..bounds.bound import Source
 from ..ordering.decoding import order_and_complete
 from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
@@ -66,5 +67,5 @@ class GroupDomains(Method):
         state.commit_candidate()
         values, closed = state.incumbent.valuation.by_name(), set(filter(state.is_proven, state.names))
         for name, bound in self._relaxation.bounds(values, deadline, closed).items():
-            state.add_bound(name, bound, state.values_above(state.names.index(name)))
+            state.add_bound(name, bound, state.values_above(state.names.index(name)), Source.GROUP_DOMAINS)
         return is_cut_short or deadline.expired

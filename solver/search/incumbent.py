@@ -3,55 +3,64 @@
 A tier's *cost* is its value, negated if the tier is maximised. A bound may be conditional on the costs of
 the tiers above, so each tier keeps all its bounds that no other implies.
 
-A plan that beats a bound is a bug. BoundContradiction is raised as soon as the second of the two is recorded
-(docs/model.md).
+A plan that beats a bound reveals a bug. As soon as the second of the two is recorded, the bound is
+*withdrawn*, with all others of its source (docs/proof.md).
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from operator import le
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.errors import BoundContradiction
+from ..bounds.bound import Bound, Source
+from ..failures import is_strict, report
 from ..plans.outcome import Outcome, dump
+from ..plans.trivial_bounds import counted_bounds
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ...framework.index.cluster import Cluster
     from ..plans.objective import ObjectiveVector
     from ..record import Record
 
 
-@dataclass(frozen=True)
-class _Bound:
-    """A lower bound on a tier's cost.
-
-    `given` are costs of the first tiers: the bound is valid for every plan that exceeds none of them. If it
-    is empty, the bound is valid for all plans.
-    """
-
-    cost: int
-    given: tuple[int, ...]
-
-    def covers(self, costs: Sequence[int]) -> bool:
-        """Whether the bound is valid for every plan that exceeds none of these costs of the first tiers."""
-        given = self.given
-        return len(given) <= len(costs) and all(map(le, costs, given))
-
-
 class Incumbent:
-    """A round's `best` known plan, its `valuation`, and the bounds of its tiers."""
+    """A round's `best` known plan, its `valuation`, and the bounds of its tiers.
+
+    `withdrawn` has the sources that gave a wrong bound. Their later bounds are ignored.
+    """
 
     def __init__(self, cluster: Cluster, best: Outcome, valuation: ObjectiveVector) -> None:
         self._cluster = cluster
         self.best, self.valuation = best, valuation
         self._position = {tier.name: k for k, tier in enumerate(valuation.tiers)}
-        self._bounds: list[list[_Bound]] = [[] for _ in valuation.tiers]
+        self._bounds: list[list[Bound]] = [[] for _ in valuation.tiers]
+        self.withdrawn: frozenset[Source] = frozenset()
         # For each tier, the lowest cost in any plan so far, and that plan. It checks unconditional bounds.
         self._best_by_tier = [(cost, best) for cost in valuation.costs]
         self._record: Record | None = None
+
+    @classmethod
+    def inheriting(
+        cls, cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector, bounds: Mapping[str, Bound]
+    ) -> Incumbent:
+        """Return a round's outcome with those of another plan's `bounds` whose assumptions it meets.
+
+        An inadmissible outcome of greedy may beat a true bound. No plan then matches it down to that tier, so
+        its values from there on are bounds too.
+        """
+        incumbent, costs = cls(cluster, outcome, valuation), valuation.costs
+        is_unmatched = False
+        for k, (name, counted) in enumerate(counted_bounds(cluster, valuation.by_name()).items()):
+            bound = bounds[name]
+            is_unmatched |= not outcome.admissible and incumbent._beats(costs, bound)
+            if is_unmatched:
+                bound = Bound(name, incumbent.value(name), Source.UNMATCHED_OUTCOME, costs[:k])
+            incumbent.add_bound(counted)
+            incumbent.add_bound(bound)
+        return incumbent
 
     def report_to(self, record: Record) -> None:
         """Send every tier's value and bound to a record, now and at each change."""
@@ -64,70 +73,80 @@ class Incumbent:
             self._record.note({name: (self.value(name), self.bound(name, costs)) for name in names})
 
     def offer(self, outcome: Outcome, valuation: ObjectiveVector) -> None:
-        """Record a plan, and keep it if it is better; an outcome that is not `within_limits` is ignored.
-
-        Raises
-        ------
-        BoundContradiction
-            If the plan beats a recorded bound.
-        """
+        """Record a plan, and keep it if it is better; an outcome that is not `within_limits` is ignored."""
         if not valuation.within_limits:
             return
         costs = valuation.costs
         for k, bounds in enumerate(self._bounds):
             for bound in bounds:
-                if costs[k] < bound.cost and bound.covers(costs):
-                    raise self._contradiction(k, bound, costs[k], outcome)
+                if self._beats(costs, bound):
+                    self._refute(bound, costs[k], outcome)
             if costs[k] < self._best_by_tier[k][0]:
                 self._best_by_tier[k] = costs[k], outcome
         if costs < self.valuation.costs:
             self.best, self.valuation = outcome, valuation
             self._note(*self._position)
 
-    def add_bound(self, name: str, bound: int, given: tuple[int, ...] = ()) -> None:
-        """Record a bound.
+    def add_bound(self, new: Bound) -> bool:
+        """Record a bound, or withdraw it if a known plan beats it; return whether it says something new."""
+        k, cost = self._position[new.tier], self._cost(new)
+        min_cost, outcome = self._best_by_tier[k]
+        if self._beats(self.valuation.costs, new):
+            self._refute(new, self.valuation.costs[k], self.best)
+        elif not new.given and min_cost < cost:
+            self._refute(new, min_cost, outcome)
+        is_implied = any(self._cost(old) >= cost and old.covers(new.given) for old in self._bounds[k])
+        if new.source in self.withdrawn or (is_implied and new.certificate is None):
+            return False
+        # Weaker bounds of other sources stay, in case this one is withdrawn.
+        retained = [
+            old
+            for old in self._bounds[k]
+            if old.source is not new.source or self._cost(old) > cost or not new.covers(old.given)
+        ]
+        self._bounds[k] = [*retained, new]  # a new list, because the threads of local search read the old one
+        self._note(new.tier)
+        return True
 
-        Parameters
-        ----------
-        given : tuple of int
-            Costs of the first tiers that a plan must not exceed for the bound to apply; empty if it applies
-            to every plan.
+    def withdraw(self, source: Source, reason: str, outcome: Outcome | None = None) -> None:
+        """Drop all bounds of a source that has erred, with a warning. `outcome` is the plan that shows it.
 
         Raises
         ------
         BoundContradiction
-            If a known plan beats the bound.
+            In tests and benchmarks, or if the source is counting, below which there is no weaker bound.
         """
+        if source in self.withdrawn:
+            return
+        if is_strict() or source is Source.COUNTING:
+            bounds = {name: bound.value for name, bound in self.bounds().items()}
+            details = {"tiers": self.valuation.by_name(), "bounds": bounds, "source": str(source)}
+            raise BoundContradiction(reason, {**details, **dump(self._cluster, outcome or self.best)})
+        self.withdrawn |= source.family
+        self._bounds = [[b for b in bounds if b.source not in self.withdrawn] for bounds in self._bounds]
+        report(
+            [f"internal error: {reason}; the bounds from {source} were withdrawn, the result is still valid"]
+        )
+        self._note(*self._position)
+
+    def tightest(self, name: str, given: Sequence[int] | None = None) -> Bound | None:
+        """Return a tier's tightest bound for some costs of the first tiers, by default the best plan's."""
         k = self._position[name]
-        new = _Bound(self._signed(k, bound), given)
-        costs = self.valuation.costs
-        if costs[k] < new.cost and new.covers(costs):
-            raise self._contradiction(k, new, costs[k], self.best)
-        min_cost, outcome = self._best_by_tier[k]
-        if not given and min_cost < new.cost:
-            raise self._contradiction(k, new, min_cost, outcome)
-        if not any(old.cost >= new.cost and old.covers(given) for old in self._bounds[k]):
-            # A new list, because the threads of local search read the old one.
-            undominated = [old for old in self._bounds[k] if old.cost > new.cost or not new.covers(old.given)]
-            self._bounds[k] = [*undominated, new]
-            self._note(name)
+        costs = tuple((self.valuation.costs if given is None else given)[:k])
+        valid = (
+            bound if bound.certificate is None or bound.given == costs else replace(bound, certificate=None)
+            for bound in self._bounds[k]
+            if bound.covers(costs)
+        )
+        return max(valid, key=lambda bound: (self._cost(bound), bound.proof != "solver only"), default=None)
 
     def bound(self, name: str, given: Sequence[int] | None = None) -> int | None:
-        """Return the tightest bound of a tier, given the higher tiers; None if there is none.
+        """Return the value of the `tightest` bound; None if there is none."""
+        return None if (bound := self.tightest(name, given)) is None else bound.value
 
-        Parameters
-        ----------
-        given : sequence of int, optional
-            Costs of the first tiers; those of the best plan by default.
-        """
-        k = self._position[name]
-        costs = self.valuation.costs if given is None else given
-        tight = max((bound.cost for bound in self._bounds[k] if bound.covers(costs)), default=None)
-        return None if tight is None else self._signed(k, tight)
-
-    def bounds(self) -> dict[str, int]:
-        """Return the bound of every tier that has one."""
-        return {name: bound for name in self._position if (bound := self.bound(name)) is not None}
+    def bounds(self) -> dict[str, Bound]:
+        """Return the best plan's bound in every tier that has one."""
+        return {name: bound for name in self._position if (bound := self.tightest(name)) is not None}
 
     def value(self, name: str) -> int:
         """Return the best plan's value of a tier."""
@@ -141,15 +160,17 @@ class Incumbent:
         """Convert a tier's cost to its value."""
         return self._signed(self._position[name], cost)
 
-    def contradiction(self, message: str, outcome: Outcome | None = None) -> BoundContradiction:
-        """Return the error that a bound and a plan contradict each other, with all that is known."""
-        details = {"tiers": self.valuation.by_name(), "bounds": self.bounds()}
-        return BoundContradiction(message, {**details, **dump(self._cluster, outcome or self.best)})
+    def _cost(self, bound: Bound) -> int:
+        return self.cost_of_value(bound.tier, bound.value)
 
-    def _contradiction(self, k: int, bound: _Bound, cost: int, outcome: Outcome) -> BoundContradiction:
-        value, limit = self._signed(k, cost), self._signed(k, bound.cost)
-        name = self.valuation.tiers[k].name
-        return self.contradiction(f"{name}: the plan attains {value}, the bound is {limit}", outcome)
+    def _beats(self, costs: Sequence[int], bound: Bound) -> bool:
+        return costs[self._position[bound.tier]] < self._cost(bound) and bound.covers(costs)
+
+    def _refute(self, bound: Bound, cost: int, outcome: Outcome) -> None:
+        value = self.value_of_cost(bound.tier, cost)
+        self.withdraw(
+            bound.source, f"{bound.tier}: the plan attains {value}, the bound is {bound.value}", outcome
+        )
 
     def _signed(self, k: int, value: int) -> int:
         """Turn a tier's value into its cost, or a cost into the value."""

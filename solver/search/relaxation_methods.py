@@ -17,6 +17,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ..backends.cpsat import new_solver
+from ..bounds.bound import Source
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
 from .scheduler import Method, search_lock_released
@@ -65,10 +66,10 @@ class RelaxedMethod(Method):
         if solution is not None:
             self._problem.adopt(tier, solution, min(state.deadline, Deadline.after(state.sweep_seconds)))
 
-    def _add_bound(self, tier: int, given: Sequence[int], bound: int) -> None:
+    def _add_bound(self, tier: int, given: Sequence[int], bound: int, source: Source) -> None:
         """Record a bound, unless another thread has changed the costs above that it was computed for."""
         if self._problem.costs(tier)[:-1] == tuple(given):
-            self._problem.add_bound(tier, bound)
+            self._problem.add_bound(tier, bound, source)
 
     def _solver(self, seconds: float) -> cp_model.CpSolver:
         """Return a solver with one worker, and with no limit but `seconds`."""
@@ -124,7 +125,7 @@ class ColumnGeneration(RelaxedMethod):
         with search_lock_released(needs_costs_above=False):
             can_improve = relaxation.improve(given, cost, plan, deadline)
         bound = relaxation.bound(given)
-        self._add_bound(tier, given, bound)
+        self._add_bound(tier, given, bound, Source.NODE_RELAXATION)
         return can_improve and bound < cost
 
 
@@ -220,7 +221,7 @@ class IntegerProgram(_IntegerMethod):
         with search_lock_released():
             bound, solution, complete = integer.solve_whole(given, cost, plan, solver)
         if bound is not None:
-            self._add_bound(tier, given, bound)
+            self._add_bound(tier, given, bound, Source.INTEGER_FORM)
         self._adopt(tier, solution)
         return not complete
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ..arrays.model import Assignment
+    from ..bounds.bound import Source
     from ..deadline import Deadline
     from ..node_relaxation.relaxation import NodeRelaxation
     from .state import SearchState
@@ -56,7 +57,7 @@ class RelaxedProblem(ABC):
         """
 
     @abstractmethod
-    def add_bound(self, tier: int, cost: int) -> None:
+    def add_bound(self, tier: int, cost: int, source: Source) -> None:
         """Record a lower bound on a tier's cost in the model, given `costs` above it."""
 
     @abstractmethod

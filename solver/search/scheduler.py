@@ -22,7 +22,7 @@ from ..failures import containing_errors
 from ..turns import Account, tier_weights
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Sequence
+    from collections.abc import Callable, Hashable, Iterator, Sequence
 
     from .state import SearchState
 
@@ -103,9 +103,14 @@ class _Bid(NamedTuple):
 _current: ContextVar[tuple[_Scheduler, _Turn] | None] = ContextVar("turn", default=None)
 
 
-def schedule(state: SearchState, methods: Sequence[Method], threads: int = 1) -> None:
-    """Run methods until all tiers are closed, none can gain, or the time is up."""
-    _Scheduler(state, methods, min(threads, MAX_THREADS)).run()
+def schedule(
+    state: SearchState, methods: Sequence[Method], threads: int = 1, audit: Callable[[], None] = lambda: None
+) -> None:
+    """Run methods until all tiers are closed, none can gain, or the time is up.
+
+    `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
+    """
+    _Scheduler(state, methods, min(threads, MAX_THREADS), audit).run()
 
 
 @contextmanager
@@ -126,7 +131,11 @@ def search_lock_released(*, needs_costs_above: bool = True) -> Iterator[None]:
 class _Scheduler:
     """One run of `schedule`. The calling thread is the main one, and the others are helpers."""
 
-    def __init__(self, state: SearchState, methods: Sequence[Method], threads: int) -> None:
+    def __init__(
+        self, state: SearchState, methods: Sequence[Method], threads: int, audit: Callable[[], None]
+    ) -> None:
+        self._audit = audit
+        self._withdrawn = state.incumbent.withdrawn
         self._state = state
         self._methods = methods
         self.threads = threads
@@ -174,7 +183,13 @@ class _Scheduler:
 
     def _next_turn(self, *, is_main: bool) -> _Turn | None:
         """Choose the method and tier with the lowest debt. In the main thread, an urgent turn has debt 0."""
-        costs = self._state.refresh_costs()
+        self._state.refresh_costs()
+        if is_main:
+            self._audit()
+        if self._withdrawn != self._state.incumbent.withdrawn:  # methods may have stopped at a wrong bound
+            self._withdrawn = self._state.incumbent.withdrawn
+            self._accounts.clear()
+        costs = self._state.costs
         bids = []
         stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
         self._open_tiers = tier_weights(costs, self._state.gaps(), stalls)

@@ -25,6 +25,7 @@ from ...models.errors import InternalError
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
+from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, monotonic, peek_clock
 from ..model.round_model import RoundModel
 from ..options import Progress
@@ -160,6 +161,18 @@ class SearchState:
         self.names = list(self.incumbent.valuation.by_name())
         self.costs = self.incumbent.valuation.costs
 
+    @contextmanager
+    def until(self, deadline: Deadline) -> Iterator[None]:
+        """Give a block its own deadline, which may be after that of the search."""
+        outer = self.deadline, self.listener
+        self.deadline, self.listener = deadline, ignore_progress
+        try:
+            yield
+        finally:
+            self.deadline, self.listener = outer
+            if self._model is not None:
+                self._model.listener = self.listener
+
     # -- the CP-SAT model --
 
     @cached_property
@@ -234,7 +247,7 @@ class SearchState:
     def bound(self, name: str, given: Sequence[int] | None = None) -> int:
         """Return a tier's tightest known bound, given some costs above it; by default the best plan's."""
         if self.incumbent.bound(name, ()) is None:
-            self.incumbent.add_bound(name, self.trivial_bound(name))
+            self.incumbent.add_bound(Bound(name, self.trivial_bound(name), Source.COUNTING))
         bound = self.incumbent.bound(name, given)
         assert bound is not None
         return bound
@@ -304,14 +317,11 @@ class SearchState:
         if error:
             raise InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome))
 
-    def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]]) -> None:
+    def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]], source: Source) -> None:
         """Record a bound for the plans that are no worse than some values of the first tiers."""
         given = tuple(self.incumbent.cost_of_value(*pair) for pair in above)
-        if self.incumbent.cost_of_value(name, bound) > self.incumbent.cost_of_value(
-            name, self.bound(name, given)
-        ):
-            self.turn.bounds += 1
-            self.incumbent.add_bound(name, bound, given)
+        self.bound(name)  # the trivial bound goes first, and remains if this one is withdrawn
+        self.turn.bounds += self.incumbent.add_bound(Bound(name, bound, source, given))
 
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""

@@ -9,9 +9,12 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ...models.progress import ProgressListener, ignore_progress
+from ..bounds.bound import Source
 from ..deadline import OutOfTime, monotonic
 from ..failures import containing_errors, report
 from ..kernel.compiler import is_compiling
+from ..plans.trivial_bounds import counted_bounds
+from ..proofs.audit import Audit
 from ..record import Record
 from ..warm import COLD, WarmStart
 from .array_methods import LocalSearchMethod, RelaxedRound
@@ -49,6 +52,7 @@ class RoundSearch:
     """The search for the best admissible outcome of one problem.
 
     `head_start` is a local search that was started while greedy ran. `run` stops it, and continues from it.
+    `audit` is the caller's, if that goes on to check the answer.
     """
 
     problem: Problem
@@ -58,11 +62,16 @@ class RoundSearch:
     params: SearchParams = field(default_factory=default_params)
     listener: ProgressListener = ignore_progress
     head_start: BackgroundSearch | None = None
+    audit: Audit | None = None
 
     def __post_init__(self) -> None:
         self.state = SearchState(
             self.problem, self.options, self.params, self.progress, self.start, self.listener
         )
+        for name, bound in counted_bounds(self.problem.cluster, self.state.names).items():
+            self.state.incumbent.add_bound(bound)
+            self.state.add_bound(name, self.state.trivial_bound(name), (), Source.FEASIBLE_NODES)
+        self._audit = self.audit or Audit(self.problem.cluster, self.options)
         self._record = Record(self.start)
         self._arrays = ArraySearch(self.state, self.head_start.local if self.head_start else None)
         self._local = LocalSearchMethod(self.state, self._arrays)
@@ -97,13 +106,9 @@ class RoundSearch:
         """Whether Ctrl-C ended the search."""
         return self.state.interrupted
 
-    def bounds_with_status(self) -> dict[str, tuple[int, bool]]:
-        """Return each tier's bound, and whether the best plan attains it."""
-        return {name: (bound, bound == self.state.value(name)) for name, bound in self.bounds.items()}
-
     def trivial_bounds(self) -> dict[str, int]:
         """Return each tier's unconditional bound."""
-        return {name: self.state.trivial_bound(name) for name in self.state.names}
+        return {name: self.state.bound(name, ()) for name in self.state.names}
 
     def methods(self) -> list[Method]:
         """Return the methods, in the order in which urgent ones get their turns."""
@@ -138,8 +143,7 @@ class RoundSearch:
                 self._consider(waiting[0])
                 del waiting[0]
             for bound in warm_start.bounds:
-                state.incumbent.add_bound(bound.tier, bound.value, bound.given)
-            # Ask about every tier, since that also records its trivial bound.
+                state.incumbent.add_bound(bound)
             open_tiers = [name for name in state.names if not state.is_proven(name)]
             if open_tiers and warm_start.start is not None:
                 self._consider(warm_start.start)
@@ -148,7 +152,7 @@ class RoundSearch:
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
             hard_deadline = state.deadline.reserving(-grace)  # later than the deadline, by the grace period
             with containing_errors(), hard_deadline.enforced():
-                schedule(state, self.methods(), self.options.workers)
+                schedule(state, self.methods(), self.options.workers, self._check_bounds)
         except OutOfTime:
             pass
         except KeyboardInterrupt:
@@ -158,6 +162,10 @@ class RoundSearch:
         finally:
             self._end_head_start()
         self._finish()
+
+    def _check_bounds(self, *, is_last: bool = False) -> None:
+        self._audit.relaxation = self._arrays.relaxation
+        self._audit.check_closed_tiers(self.state, is_last=is_last)
 
     def _consider(self, outcome: Outcome) -> None:
         """Offer a candidate, or the part of it that can be repaired."""
@@ -182,11 +190,15 @@ class RoundSearch:
             )
 
     def _finish(self) -> None:
-        """Decode the last candidate, and report every tier."""
+        """Decode the last candidate, check the last bounds, and report every tier."""
         state, local = self.state, self._arrays.local
         with containing_errors():
             state.commit_candidate()
             self._arrays.record_bounds(state.costs)
+        try:
+            self._check_bounds(is_last=True)
+        except KeyboardInterrupt:
+            state.interrupted = True
         if (
             local is None
             and state.is_large

@@ -6,11 +6,15 @@ value: nothing that is at least as good in the tiers above does better there.
 """
 
 import pytest
+from support.builders.core import cluster, pod
 
-from kubestow.solver.api import _bounds_of_greedy
+from kubestow.framework.build import build_cluster
+from kubestow.solver.bounds.bound import Bound, Source, tiers_of
 from kubestow.solver.plans.objective import ObjectiveVector, TierValue
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.search.incumbent import Incumbent
 
-NAMES = (("placed", "max"), ("violations", "min"), ("evicted", "min"))
+NAMES = (("scheduled[priority=0]", "max"), ("violations", "min"), ("evicted", "min"))
 
 
 def valuation(*values):
@@ -54,15 +58,24 @@ def valuation(*values):
             (False, True, True),
             id="a plan might place 7, but none that places 4 or more matches greedy in the lower tiers",
         ),
+        pytest.param(
+            (4, 0, 9),
+            (5, 1, 9),
+            (5, 0, 9),
+            (5, 0, 0),
+            (True, False, False),
+            id="the 9 evictions assumed no violation, and say nothing about plans with one",
+        ),
     ],
 )
 def test_bounds_are_relaxed_to_admit_greedy_outcome(
     plan_values, greedy_values, plan_bounds, expected_bounds, expected_proven
 ):
-    names = [name for name, _ in NAMES]
-    bounds_with_proof = {
-        name: (bound, bound == value)
-        for name, bound, value in zip(names, plan_bounds, plan_values, strict=True)
+    costs, greedy = valuation(*plan_values).costs, valuation(*greedy_values)
+    bounds = {
+        name: Bound(name, plan_bounds[k], Source.CP_SAT, costs[:k]) for k, (name, _) in enumerate(NAMES)
     }
-    merged = _bounds_of_greedy(bounds_with_proof, valuation(*plan_values), valuation(*greedy_values))
-    assert [merged[name] for name in names] == list(zip(expected_bounds, expected_proven, strict=True))
+    round_ = build_cluster(cluster(pod("p").times(9)))
+    tiers = tiers_of(greedy, Incumbent.inheriting(round_, Outcome(admissible=False), greedy, bounds).bounds())
+    assert tuple(tier.bound for tier in tiers) == expected_bounds
+    assert tuple(tier.proven for tier in tiers) == expected_proven

@@ -122,7 +122,8 @@ def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, n_
     with use_clock(lambda: now[0]):
         result = search.search_round(index, greedy, options, progress=None, start=0.0, min_weight=0)
     assert len(result.best.placed) == len(greedy.placed) == GREEDY_PLACES * n_pools
-    bound, proven = result.bounds[tiers.scheduled(0)]
+    bound = result.bounds[tiers.scheduled(0)].value
+    proven = bound == result.valuation.tiers[0].value
     assert bound == CLASS_BOUND * n_pools
     assert not proven
     assert not result.interrupted
@@ -152,7 +153,8 @@ def test_timeout_while_finding_classes_gives_trivial_bounds():
         listener=out_of_time_in("finding classes: classes"),
     )
     assert len(result.best.placed) == GREEDY_PLACES
-    bound, proven = result.bounds[tiers.scheduled(0)]
+    bound = result.bounds[tiers.scheduled(0)].value
+    proven = bound == result.valuation.tiers[0].value
     assert bound == TRIVIAL_BOUND
     assert not proven
 

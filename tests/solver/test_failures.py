@@ -8,7 +8,7 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.framework.state.moves import Bind
-from kubestow.models.errors import BoundContradiction
+from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.failures import STRICT_ENV_VAR
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.construction import Construction
@@ -63,10 +63,12 @@ def test_an_invalid_candidate_is_refused_when_it_is_offered(lenient):
     assert "a candidate plan fails its replay" in plan.notes[0]
 
 
-def test_a_contradicted_bound_stays_fatal(lenient):
-    lenient.setattr(Construction, "run", lambda method, *_: method.state.incumbent.add_bound("fallback", 5))
-    with pytest.raises(BoundContradiction):
-        ks.solve(INSTANCE)
+def test_contradicted_bound_is_withdrawn_and_the_search_continues(lenient):
+    wrong = Bound("fallback", 5, Source.GROUP_DOMAINS)
+    lenient.setattr(Construction, "run", lambda method, *_: method.state.incumbent.add_bound(wrong))
+    plan = ks.solve(INSTANCE).plan
+    assert plan.status == "OPTIMAL"
+    assert "the bounds from group domains were withdrawn" in plan.notes[0]
 
 
 def test_errors_are_fatal_in_tests(monkeypatch):

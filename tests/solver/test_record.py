@@ -152,7 +152,7 @@ def test_every_point_has_valid_value_and_bound(min_weight):
     assert costs_over_time == sorted(costs_over_time, reverse=True)
     for final in final_tiers:
         last_point = states[-1][final.name]
-        final_bound, _ = result.bounds[final.name]
+        final_bound = result.bounds[final.name].value
         assert (last_point.value, last_point.bound) == (final.value, final_bound)
     assert result.valuation.by_name()["scheduled[priority=5]"] == 2 * 3  # all pods of both racks
 

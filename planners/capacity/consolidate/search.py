@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.errors import is_interrupt
+from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline, monotonic
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method, schedule
@@ -145,7 +146,7 @@ class AggregateBounds(Method):
             pods[i].key for cls in problem.classes if cls.mask.any() for i in cls.pods
         )
         for name in map(tiers.scheduled, provisioning.levels):
-            state.add_bound(name, state.trivial_bound(name), above=())
+            state.add_bound(name, state.trivial_bound(name), (), Source.FEASIBLE_NODES)
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has no bound yet for the current values above it.
@@ -175,7 +176,7 @@ class AggregateBounds(Method):
         self._bounded.add(state.costs[:tier])
         bound = relaxation.solve(name, state.values_above(tier), state.options, Deadline.after(seconds)).bound
         if bound is not None:
-            state.add_bound(name, bound, state.values_above(tier))
+            state.add_bound(name, bound, state.values_above(tier), Source.AGGREGATE_RELAXATION)
         return False
 
     def _propose(self, deadline: Deadline) -> list[Counts]:

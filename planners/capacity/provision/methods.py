@@ -20,6 +20,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
@@ -184,7 +185,7 @@ class AggregateBounds(_PurchaseMethod):
         """Optimise a tier of the relaxation, given values of the tiers above, and record its bound."""
         optimum = self._relaxation.solve(name, above, self.state.options, deadline)
         if optimum.bound is not None:
-            self.state.add_bound(name, optimum.bound, above)
+            self.state.add_bound(name, optimum.bound, above, Source.AGGREGATE_RELAXATION)
         return optimum
 
 

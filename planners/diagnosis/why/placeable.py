@@ -172,7 +172,7 @@ def _with_enablers(
         raise KeyboardInterrupt
     if result.valuation.by_name()[ASKED]:
         return _replayed(subround, result.best, ignores_other_pending=False)
-    upper_bound, _ = result.bounds[ASKED]  # unlike a running search, a result has a pair for each tier
+    upper_bound = result.bounds[ASKED].value
     verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
     return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
 

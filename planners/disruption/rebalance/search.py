@@ -8,11 +8,14 @@ for CP-SAT to go first.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.tiers import PREFERENCES
+from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline, monotonic
+from ....solver.proofs.audit import Audit
 from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.scheduler import Method, schedule
@@ -72,7 +75,7 @@ class AggregateBounds(Method):
                     name, state.values_above(tier), state.options, Deadline.after(seconds)
                 )
                 if (bound := optimum.bound) is not None:
-                    state.add_bound(name, bound, state.values_above(tier))
+                    state.add_bound(name, bound, state.values_above(tier), Source.AGGREGATE_RELAXATION)
                     state.report_best(name)
 
 
@@ -111,8 +114,10 @@ class MoveSearch:
             LinearRelaxation(state, has_aggregate_bound),
         )
         methods = [SkewRepair(state), bounds, LocalMoves(state), *PricedMoves(state).methods()]
+        audit = partial(Audit(state.problem.cluster, state.options).check_closed_tiers, state)
         try:
-            schedule(state, [*methods, *cp_model_methods])
+            schedule(state, [*methods, *cp_model_methods], audit=audit)
+            audit(is_last=True)
         except KeyboardInterrupt:
             state.interrupted = True
         for name in state.names:

@@ -28,6 +28,7 @@ from ....framework.planning.packing import tightest_node
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.state.moves import Bind
 from ....models import tiers
+from ....solver.bounds.bound import Source
 from ....solver.search.scheduler import Method
 from .decoding import outcome_of, passes_replay
 from .starts import try_moving
@@ -79,14 +80,16 @@ class SkewRepair(Method):
         state, problem = self.state, self.state.problem
         is_first_turn = not self._bounded
         if is_first_turn:
-            state.add_bound(tiers.SKEW, self._bounds.min_total_excess, ())
+            state.add_bound(tiers.SKEW, self._bounds.min_total_excess, (), Source.SKEW_COUNTING)
             moves = Descent(problem).run(state.deadline.fraction(0.7))
             if passes_replay(problem, moves):
                 state.offer(*outcome_of(problem, moves))
         total_excess = state.refresh_costs()[0]  # of the best plan, whose first tier it is
         self._bounded.add(total_excess)
         given_that_excess = [(tiers.SKEW, total_excess)]
-        state.add_bound(tiers.MOVES, self._bounds.min_moves(total_excess), given_that_excess)
+        state.add_bound(
+            tiers.MOVES, self._bounds.min_moves(total_excess), given_that_excess, Source.SKEW_COUNTING
+        )
         return True
 
 

@@ -34,6 +34,7 @@ from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.capacity.provision.unsteered import UnsteeredSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.solver.backends.lexicographic import LexicographicResult
+from kubestow.solver.bounds.bound import Source
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.replay import replay
@@ -512,7 +513,7 @@ def test_the_nodes_are_bounded_by_the_price(monkeypatch):
 
     def bound_only_the_price(state, _):
         no_conditions = ()  # the bound holds whatever the values of the tiers above
-        state.add_bound("price", 3 * PRICE_SCALE + 1, no_conditions)
+        state.add_bound("price", 3 * PRICE_SCALE + 1, no_conditions, Source.AGGREGATE_RELAXATION)
 
     monkeypatch.setattr(search_module, "_improve", bound_only_the_price)
     assert run_provision(cluster(ONE.times(9)), groups(SMALL)).tiers[-1].bound == 4

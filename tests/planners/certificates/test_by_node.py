@@ -16,6 +16,7 @@ from support.generators.group_trees import tiny_trees
 from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.profiles import tiny_gated, tiny_profiled
+from support.generators.quotas import tiny_quotas
 from support.generators.rounds import tiny
 from support.generators.terminating import with_terminating_pods
 from support.generators.volumes import tiny_volumes
@@ -24,23 +25,28 @@ from support.oracle.exhaustive import best_plan
 from support.sweeps import few_or_all
 
 import kubestow as ks
+from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.framework.certificates import verifier as node_verifier
+from kubestow.framework.certificates.quotas import quota_row_name
+from kubestow.framework.certificates.verifier import NodeVerifier
 from kubestow.framework.planning.measures.weights import weights_of
 from kubestow.framework.rules.eviction_units import eviction_units
 from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.supported import require_supported
 from kubestow.models.certificate import NODE_RELAXATION, Case, Certificate
-from kubestow.planners.certificates.by_node import verifier as node_verifier
-from kubestow.planners.certificates.by_node.prover import Prover
-from kubestow.planners.certificates.by_node.verifier import NodeVerifier
 from kubestow.planners.certificates.verifier import InvalidCertificate, certifiable, signed_cost
 from kubestow.solver.api import solve_greedy
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.proofs.prover import Prover, costs_in
+from kubestow.solver.search.array_search import new_relaxation
 from kubestow.solver.work import metering
 
 # Generators of tiny rounds.
 FAMILIES = (
-    *(tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny_limits),
+    *(tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny_limits, tiny_quotas),
     *(tiny_gated, tiny_profiled, tiny_shares, tiny_trees, tiny_volumes, tiny_wholes),
 )
 # Seeds take turns to weigh pods in these ways; "" counts each pod as 1.
@@ -67,7 +73,19 @@ def row_names(verifier, above):
         *(tier.name for tier in above if certifiable(cluster, tier)),
         *(f"pod[{cluster.pods[pod].key}]" for pod in first_of_each_class),
         *group_row_names(cluster, first_of_each_class),
+        *quota_row_names(cluster.snapshot.quotas),
         *(name for ceiling in verifier.ceilings for name in ceiling_row_names(cluster, ceiling)),
+    ]
+
+
+def quota_row_names(quotas):
+    """Return each limited quota's rows, with all its children or without one, in units that need rounding."""
+    return [
+        quota_row_name(quota.name, unit, without)
+        for quota in quotas
+        if quota.limit is not None
+        for unit in (1000, 1500)
+        for without in ((), *((child.name,) for child in quotas if child.parent == quota.name))
     ]
 
 
@@ -141,12 +159,18 @@ def test_no_multipliers_prove_a_bound_that_exhaustive_search_beats(family, seed)
     for tier in greedy.tiers:
         value = optimum.get(tier.name, 0)
         tiers.append(tier.model_copy(update={"value": value, "bound": value}))
-    verifier, prover = NodeVerifier(cluster), Prover(cluster, greedy.model_copy(update={"tiers": tiers}))
+    verifier, prover = NodeVerifier(cluster), Prover(cluster)
     for position, tier in enumerate(tiers):
         if not certifiable(cluster, tier):
             continue
         with metering():  # the deadline counts work instead of time, so results are reproducible
-            certificate = prover.certify_with_fresh_duals(tier, Deadline.after(1))
+            if relaxation := new_relaxation(build_problem(cluster), 0, NEVER):
+                *given, target = costs_in(relaxation, tier, tiers[:position])
+                relaxation.improve(
+                    given, target, assignment_of(relaxation.model, Outcome()), Deadline.after(0.5)
+                )
+            certificate, is_rejected = prover.judge(tier, tiers[:position], relaxation, NEVER)
+        assert not is_rejected, tier.name
         from_prover = {} if certificate is None else certificate.cases[0].multipliers
         above = tiers[:position]
         names = row_names(verifier, above)
@@ -236,5 +260,5 @@ def test_certificate_is_refused_beyond_the_work_limit(solution, monkeypatch):
 
 
 def test_verifier_imports_nothing_from_the_solver():
-    modules = reachable(graph(), "planners.certificates.by_node.verifier")
+    modules = reachable(graph(), "framework.certificates.verifier")
     assert not [module for module in modules if module.startswith(("solver", "encoders"))]

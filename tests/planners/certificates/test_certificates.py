@@ -27,11 +27,11 @@ import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import require_supported
 from kubestow.planners.certificates import relaxation
-from kubestow.planners.certificates.by_node.prover import Prover
 from kubestow.planners.certificates.search import certificates_of
 from kubestow.planners.certificates.verifier import certifiable, signed_cost
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.deadline import Deadline
+from kubestow.solver.proofs.prover import UNDECIDED, Prover
 
 # Each node holds one large pod, after three evictions.
 FULL = ks.cluster(
@@ -60,7 +60,7 @@ ROUNDS = (
 def solution():
     """Solve FULL with every certificate of version 3 refused, so that the plan gets those of version 2."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Prover, "_verified", lambda *_: None)
+        patch.setattr(Prover, "judge", lambda *_: UNDECIDED)
         return ks.solve(FULL, workers=1, work_limit=60)
 
 

@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 from support.sweeps import few_or_all
 
-from kubestow.planners.certificates.by_node import knapsack as knapsack_module
-from kubestow.planners.certificates.by_node.knapsack import ConditionalLimits, Items, Knapsack
+from kubestow.framework.certificates import knapsack as knapsack_module
+from kubestow.framework.certificates.knapsack import ConditionalLimits, Items, Knapsack
 
 # `_WIDTHS` lists how many states each of the knapsack's successive searches keeps. This many drops none here.
 ALL_STATES = 2**18

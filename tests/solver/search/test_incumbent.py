@@ -17,6 +17,7 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import BoundContradiction
 from kubestow.solver.api import solve
+from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.decomposition import search as decomposition
 from kubestow.solver.decomposition.part_search import search_part
 from kubestow.solver.model.round_model import RoundModel
@@ -55,7 +56,7 @@ class TestIncumbent:
 
     def test_plan_outside_limits_is_rejected(self):
         best = incumbent(3, 1, 0)
-        best.add_bound("placed", 3)
+        best.add_bound(Bound("placed", 3, Source.CP_SAT))
         best.offer(Outcome(), valuation(4, 0, 0, within_limits=False))
         assert best.valuation == valuation(3, 1, 0)
 
@@ -63,15 +64,15 @@ class TestIncumbent:
         best = incumbent(3, 1, 0)
         assert best.bounds() == {}
         for bound in (7, 5, 6):
-            best.add_bound("placed", bound)
+            best.add_bound(Bound("placed", bound, Source.CP_SAT))
         for bound in (-2, 0, -1):
-            best.add_bound("evicted", bound, given=(-3,))
-        assert best.bounds() == {"placed": 5, "evicted": 0}
+            best.add_bound(Bound("evicted", bound, Source.CP_SAT, given=(-3,)))
+        assert {name: each.value for name, each in best.bounds().items()} == {"placed": 5, "evicted": 0}
 
     def test_conditional_bound_lapses_if_higher_tiers_change(self):
         best = incumbent(3, 1, 2)
-        best.add_bound("used", 0)
-        best.add_bound("used", 2, given=(-3, 1))
+        best.add_bound(Bound("used", 0, Source.CP_SAT))
+        best.add_bound(Bound("used", 2, Source.CP_SAT, given=(-3, 1)))
         assert best.bound("used") == 2
         best.offer(Outcome(), valuation(4, 5, 1))
         assert best.bound("used") == 0
@@ -87,14 +88,14 @@ class TestIncumbent:
     def test_bound_beaten_by_best_plan_raises(self, name, bound, given):
         best = incumbent(3, 1, 0)
         with pytest.raises(BoundContradiction, match=f"{name}: the plan attains .*, the bound is {bound}"):
-            best.add_bound(name, bound, given)
+            best.add_bound(Bound(name, bound, Source.CP_SAT, given))
 
     def test_unconditional_bound_beaten_by_worse_plan_raises(self):
         best = incumbent(3, 1, 5)
         best.offer(Outcome(), valuation(2, 0, 1))
-        best.add_bound("used", 3, given=(-3, 1))
+        best.add_bound(Bound("used", 3, Source.CP_SAT, given=(-3, 1)))
         with pytest.raises(BoundContradiction, match="used: the plan attains 1, the bound is 2"):
-            best.add_bound("used", 2)
+            best.add_bound(Bound("used", 2, Source.CP_SAT))
 
     @pytest.mark.parametrize(
         "values",
@@ -105,8 +106,8 @@ class TestIncumbent:
     )
     def test_plan_that_beats_bound_raises(self, values):
         best = incumbent(3, 3, 3)
-        best.add_bound("placed", 4)
-        best.add_bound("used", 2, given=(-3, 3))
+        best.add_bound(Bound("placed", 4, Source.CP_SAT))
+        best.add_bound(Bound("used", 2, Source.CP_SAT, given=(-3, 3)))
         with pytest.raises(BoundContradiction) as caught:
             best.offer(Outcome(), valuation(*values))
         assert caught.value.dump["tiers"] == {"placed": 3, "evicted": 3, "used": 3}
@@ -114,7 +115,7 @@ class TestIncumbent:
 
     def test_conditional_bound_ignores_plan_outside_its_condition(self):
         best = incumbent(3, 3, 3)
-        best.add_bound("used", 2, given=(-3, 3))
+        best.add_bound(Bound("used", 2, Source.CP_SAT, given=(-3, 3)))
         best.offer(Outcome(), valuation(2, 0, 0))
         assert best.bound("used") == 2
 
@@ -221,7 +222,9 @@ def wrong_goal(monkeypatch):
         pytest.param(ROOMY, wrong_goal, "pack", id="the trivial bound of a preference"),
     ],
 )
-def test_wrong_bound_from_any_method_raises(snapshot, inject, prefer, monkeypatch):
+def test_wrong_bound_from_any_method_is_fatal_in_tests_and_withdrawn_for_users(
+    snapshot, inject, prefer, monkeypatch
+):
     options = replace(OPTIONS, prefer=prefer, work_limit=20)
     plan = solve(snapshot, options)
     assert plan.status == "OPTIMAL"
@@ -229,6 +232,11 @@ def test_wrong_bound_from_any_method_raises(snapshot, inject, prefer, monkeypatc
     with pytest.raises(BoundContradiction, match="the plan attains") as caught:
         solve(snapshot, options)
     assert {"tiers", "bounds", "moves"} <= caught.value.dump.keys()
+
+    monkeypatch.delenv("KUBESTOW_STRICT")
+    lenient = solve(snapshot, options)
+    assert any("were withdrawn" in note for note in lenient.notes)
+    assert lenient.tiers[0].bound >= plan.tiers[0].value
 
 
 TWO_COMPONENTS = side_by_side(CROWDED, ROOMY, name="beside")
@@ -283,9 +291,9 @@ class LowerTiersFirst(RoundSearch):
 def test_improving_higher_tier_reopens_lower_tiers():
     """A search of a lower tier may improve an open tier above and worsen those in between."""
     options = replace(OPTIONS, prefer="scores")
-    best = {tier.name: (tier.value, True) for tier in solve(WITH_FALLBACK, options).tiers}
-    assert best[SCHEDULED][0] == 4
-    assert best["fallback"][0] > 0
+    best = {tier.name: tier.value for tier in solve(WITH_FALLBACK, options).tiers}
+    assert best[SCHEDULED] == 4
+    assert best["fallback"] > 0
     lower_first = LowerTiersFirst(build_problem(build_cluster(WITH_FALLBACK)), options)
     lower_first.run([])
-    assert lower_first.bounds_with_status() == best
+    assert lower_first.bounds == lower_first.valuation.by_name() == best

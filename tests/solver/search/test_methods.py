@@ -10,6 +10,7 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
+from kubestow.solver.bounds.bound import Source
 from kubestow.solver.ordering.decoding import apply_and_fill
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -36,7 +37,7 @@ def value_and_bound(*, bound=6, interrupted=False):
     problem = build_problem(build_cluster(CROWDED))
     with metering():
         search = RoundSearch(problem, replace(OPTIONS, time_limit=1))
-        search.state.add_bound(SCHEDULED, bound, ())
+        search.state.add_bound(SCHEDULED, bound, (), Source.CP_SAT)
         search.state.interrupted = interrupted
         search.run([apply_and_fill(problem, ()).outcome])
     return search.state.value(SCHEDULED), search.bounds[SCHEDULED]

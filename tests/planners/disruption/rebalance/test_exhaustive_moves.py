@@ -15,6 +15,7 @@ from kubestow.planners.disruption.rebalance.priced_moves import PricedMoves
 from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
+from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.options import SolveOptions
@@ -125,7 +126,7 @@ def test_the_aggregate_relaxation_bounds_every_plan(goal, seed):
         if bound is not None:
             costs_above = incumbent.valuation.costs[: len(fixed_tiers)]
             # This is the check: `add_bound` raises if the optimal plan beats the bound.
-            incumbent.add_bound(tier.name, bound, costs_above)
+            incumbent.add_bound(Bound(tier.name, bound, Source.AGGREGATE_RELAXATION, costs_above))
             bounded_tiers.append(tier.name)
         fixed_tiers.append((tier.name, tier.value))
     assert bounded_tiers

@@ -2,7 +2,7 @@
 
 A *row* is a linear inequality, and a certificate calls its price a *multiplier*. The solver numbers its rows.
 A certificate names them after pods, nodes and domains instead, so that the verifier can rebuild them. The
-modules `lagrangian` and `gangs` of this package have the formula of each row.
+modules `lagrangian` and `gangs` of `framework.certificates` have the formula of each row.
 
 The solver describes its rows with `RowLabel`s. A label covers one row for each domain of a topology key
 (`label.key`), starting at row `label.first`. Its `kind` says what the rows express, and its `subject` what
@@ -20,20 +20,21 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....encoders.eviction import violable_budgets
-from ....framework.planning.measures.weights import weights_of
-from ....models.certificate import NODE_RELAXATION, Case, Certificate
-from .ceilings import constraint_name
-from .verifier import MAX_DECIMALS
+from ...encoders.eviction import violable_budgets
+from ...framework.certificates.ceilings import constraint_name
+from ...framework.certificates.quotas import quota_row_name
+from ...framework.certificates.verifier import MAX_DECIMALS
+from ...framework.planning.measures.weights import weights_of
+from ...models.certificate import NODE_RELAXATION, Case, Certificate
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from ....solver.arrays.model import ArrayModel
-    from ....solver.kernel.tables import FloatVector
-    from ....solver.node_relaxation.program import Program
-    from ....solver.node_relaxation.row_builder import RowLabel
-    from .verifier import NodeVerifier
+    from ...framework.certificates.verifier import NodeVerifier
+    from ..arrays.model import ArrayModel
+    from ..kernel.tables import FloatVector
+    from ..node_relaxation.program import Program
+    from ..node_relaxation.row_builder import RowLabel
 
 # Rounding the multipliers may use up about this share of the margin by which they prove their bound.
 _ROUNDING_SHARE: Final = 0.1
@@ -57,12 +58,16 @@ def certificate_of(tier: str, multipliers: Mapping[str, float], margin: float, n
 
 
 class PriceTranslator:
-    """Translates the rows of the solver's program into those of the verifier."""
+    """Translates the rows of the solver's program into those of the verifier.
+
+    After `multipliers`, `is_complete` says whether the verifier has every row that has a price.
+    """
 
     def __init__(self, model: ArrayModel, program: Program, verifier: NodeVerifier) -> None:
         self._model = model
         self._program = program
         self._verifier = verifier
+        self.is_complete = False
         self._cluster = model.problem.cluster
         self._budgets = [budget.key for budget, _ in violable_budgets(model.problem)]
         self._ceilings = {ceiling.name for ceiling in verifier.ceilings}
@@ -84,9 +89,14 @@ class PriceTranslator:
         tiers_above = list(enumerate(self._model.costs.names[: len(costs_above)], start=1))
         for position, name in tiers_above:
             result[name] = prices[position]
+        untranslated = prices[: self._program.first_class_row] != 0
         for label in self._program.row_labels:
-            for name, price in self._rows(label, prices):
+            rows = list(self._rows(label, prices))
+            for name, price in rows:
                 result[name] += price
+            if rows or label.kind == "starts":  # the verifier starts each gang at most once without a row
+                untranslated[label.first : label.first + self._model.keys.sizes[label.key]] = False
+        self.is_complete = not untranslated[self._program.first_coupling_row :].any()
         # The price of placing one pod of each of the verifier's classes.
         pod_values = [
             prices[self._program.first_class_row + self._variable_of[pods[0]]]
@@ -121,6 +131,8 @@ class PriceTranslator:
         elif label.kind == "pdb":
             pdb_number = label.subject
             yield f"pdb[{self._budgets[pdb_number]}]", price
+        elif label.kind == "quota":
+            yield quota_row_name(*label.subject), price
         elif label.kind == "unitMember":
             yield from self._unit_rows(victim_classes=[label.subject], price=price)
         elif label.kind == "unit":

@@ -1,4 +1,4 @@
-"""Verify a certificate of version 3, the kind that relaxes a round to one knapsack problem for each node.
+"""Verify a certificate of version 3 or 4, which relaxes a round to one knapsack problem for each node.
 
 A certificate gives multipliers for named *rows*, which are linear inequalities that every plan satisfies.
 `Lagrangian` combines them with the tier's cost into an inequality that also holds for every plan:
@@ -13,25 +13,28 @@ from __future__ import annotations
 
 import math
 import re
+from copy import copy
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.planning.measures.weights import weights_of
-from ....framework.rules.groups import groups
-from ..verifier import InvalidCertificate, certifiable, signed_cost
+from ...models.certificate import NODE_RELAXATION
+from ..planning.measures.weights import weights_of
+from ..rules.groups import groups
 from .ceilings import ceilings_of
+from .claims import InsufficientMultipliers, InvalidCertificate, certifiable, signed_cost
 from .lagrangian import Lagrangian
 from .model import NodeModel
 from .placements import PlacementLimits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping, Sequence
+    from collections.abc import Callable, Container, Mapping, Sequence
 
-    from ....framework.index.cluster import Cluster
-    from ....models.certificate import Certificate
-    from ....models.plan import Tier
+    from ...models.certificate import Certificate
+    from ...models.plan import Tier
+    from ..definitions.arrays import Ints
+    from ..index.cluster import Cluster
     from .knapsack import Knapsack
 
 MAX_DECIMALS: Final = 9
@@ -48,10 +51,23 @@ _KNAPSACK_WORK: Final = 2_000
 class NodeVerifier:
     """Verifies the certificates of one round."""
 
-    def __init__(self, cluster: Cluster) -> None:
-        self.model = NodeModel(cluster)
+    def __init__(self, cluster: Cluster, version: int = NODE_RELAXATION) -> None:
+        self.model = NodeModel(cluster, version)
         self.ceilings = ceilings_of(self.model)  # the limits of anti-affinity and topology spread
-        self._placement_limits: PlacementLimits | None = None
+        self.placement_limits: PlacementLimits | None = None
+
+    def assuming(self, limits: Mapping[int, Ints], victims: Container[int]) -> NodeVerifier:
+        """Return a verifier that takes further facts on trust, and so can reject a bound but not certify it.
+
+        `limits` has, for each pending pod, the most pods like it on each node. Only `victims` can be evicted.
+        """
+        other = copy(self)
+        other.model, other.placement_limits = copy(self.model), None
+        other.model.assumed_limits = limits
+        other.model.evictions = {
+            ways: [pod for pod in pods if pod in victims] for ways, pods in self.model.evictions.items()
+        }
+        return other
 
     def verify(
         self,
@@ -89,8 +105,11 @@ class NodeVerifier:
             else:
                 spend(_KNAPSACK_WORK)
                 knapsacks.append(subproblem)
-        if not _profit_is_at_most(knapsacks, max_profit, spend):
-            raise InvalidCertificate("its multipliers do not prove the bound")
+        if (excess := _excess_profit(knapsacks, max_profit, spend)) > 0:
+            message = "its multipliers do not prove the bound"
+            if all(knapsack.is_exact for knapsack in knapsacks):
+                raise InsufficientMultipliers(message, excess / scale)
+            raise InvalidCertificate(message)
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""
@@ -106,9 +125,9 @@ class NodeVerifier:
         zero_tiers = [each.name for each in modelled if each.value == 0]
         evictions = self.model.possible_evictions(zero_tiers)
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
-        if self._placement_limits is None or not np.array_equal(self._placement_limits.victims, victims):
-            self._placement_limits = PlacementLimits(self.model, self.ceilings, victims)
-        return Lagrangian(self.model, self._placement_limits, evictions, tier_limits, multipliers)
+        if self.placement_limits is None or not np.array_equal(self.placement_limits.victims, victims):
+            self.placement_limits = PlacementLimits(self.model, self.ceilings, victims)
+        return Lagrangian(self.model, self.placement_limits, evictions, tier_limits, multipliers)
 
     def _step(self, tier: str) -> int:
         """Return a number that divides the tier's value in every plan.
@@ -161,8 +180,8 @@ def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
     return count
 
 
-def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> bool:
-    """Try to prove that the knapsacks' total profit is at most `limit`.
+def _excess_profit(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> int:
+    """Try to prove that the knapsacks' total profit is at most `limit`; return the excess that remains.
 
     The `excess` is the amount by which the sum of their bounds is above `limit`. Each pass asks every
     unfinished knapsack to lower its bound by twice an equal share of the excess, because some will not manage
@@ -181,4 +200,4 @@ def _profit_is_at_most(knapsacks: list[Knapsack], limit: int, spend: Callable[[i
             excess -= before - knapsack.bound
             if excess <= 0:
                 break
-    return excess <= 0
+    return excess

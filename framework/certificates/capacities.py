@@ -10,30 +10,35 @@ from __future__ import annotations
 import math
 from collections import Counter, defaultdict
 from fractions import Fraction
+from itertools import accumulate
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ....framework.definitions import names
-from ....framework.dra.capacity import capacities
-from ....framework.state.state import State
-from ....framework.volumes.claims import ANY_NODE, claims_of
-from ....framework.volumes.provisioning import provisioning_verdicts
-from ....framework.volumes.unbound_volumes import unbound_volumes_of
-from ..dimensions import Dimension, device_selections, dimensions
+from ...models.certificate import FIRST_NODE_RELAXATION
+from ..definitions import names
+from ..dra.capacity import capacities
+from ..state.state import State
+from ..volumes.claims import ANY_NODE, claims_of
+from ..volumes.provisioning import provisioning_verdicts
+from ..volumes.unbound_volumes import unbound_volumes_of
+from .dimensions import Dimension, device_selections, dimensions
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterator, Mapping
 
-    from ....framework.definitions.arrays import Bools
-    from ....framework.dra.devices import Device, DeviceId
-    from ....framework.dra.state import ClaimState
-    from ....framework.index.cluster import Cluster
-    from ....framework.volumes.unbound_volumes import VolumeRequirements
-    from ..dimensions import DeviceSelection
+    from ..definitions.arrays import Bools
+    from ..dra.devices import Device, DeviceId
+    from ..dra.state import ClaimState
+    from ..index.cluster import Cluster
+    from ..volumes.unbound_volumes import VolumeRequirements
+    from .dimensions import DeviceSelection
 
 # A dimension with larger amounts is omitted, so that sums fit in 64 bits.
 _MAX_AMOUNT: Final = 2**44
+# The most sizes for which `_slots` are counted, and the units of one slot.
+_SLOT_SIZES: Final = 3
+_SLOT: Final = 60
 
 
 class _ShareRequest(NamedTuple):
@@ -44,7 +49,7 @@ class _ShareRequest(NamedTuple):
     share: Fraction
 
 
-def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
+def node_dimensions(cluster: Cluster, evictable: Bools, version: int) -> list[Dimension]:
     """Return all dimensions. `evictable` (bool[P]) marks the running pods that may be evicted."""
     state = State.initial(cluster)
     result = dimensions(cluster)
@@ -53,7 +58,7 @@ def node_dimensions(cluster: Cluster, evictable: Bools) -> list[Dimension]:
     if state.claims is not None:
         for selection in device_selections(cluster, state):
             if selection.devices and all(device.shared for _, device in selection.devices):
-                result += _shares(cluster, state.claims, selection, evictable)
+                result += _shares(cluster, state.claims, selection, evictable, version)
     return result
 
 
@@ -94,7 +99,7 @@ def _local_volumes(cluster: Cluster) -> Iterator[Dimension]:
 
 
 def _shares(
-    cluster: Cluster, claims: ClaimState, selection: DeviceSelection, evictable: Bools
+    cluster: Cluster, claims: ClaimState, selection: DeviceSelection, evictable: Bools, version: int
 ) -> Iterator[Dimension]:
     """Yield a dimension for each capacity of a set of shared devices, such as memory, and each of `_units`.
 
@@ -114,12 +119,14 @@ def _shares(
             for node, device in selection.devices
         }
         victim_shares: list[tuple[int, Fraction]] = []
+        by_device: dict[tuple[int, DeviceId], list[tuple[int, Fraction]]] = defaultdict(list)
         for pod, device_id, share in _allocated_shares(claims, name, evictable):
             node = cluster.pods[pod].initial_node
             if (node, device_id) not in usable:
                 continue
             if evictable[pod]:
                 victim_shares.append((pod, share))
+                by_device[node, device_id].append((pod, share))
             else:
                 usable[node, device_id] -= share
         requested_shares = sorted({request.share for request in requests if request.share > 0})
@@ -139,6 +146,35 @@ def _shares(
                 amount[pod] += share // unit
                 free[cluster.pods[pod].initial_node] -= share // unit
             yield Dimension(f"{name}/{unit}", free, amount)
+        if version > FIRST_NODE_RELAXATION and victim_shares:
+            for size in requested_shares[:: math.ceil(len(requested_shares) / _SLOT_SIZES) or 1]:
+                if _SLOT * max_amount <= _MAX_AMOUNT * size:
+                    yield _slots(cluster, size, requests, usable, by_device)
+
+
+def _slots(
+    cluster: Cluster,
+    size: Fraction,
+    requests: list[_ShareRequest],
+    usable: Mapping[tuple[int, DeviceId], Fraction],
+    victims: Mapping[tuple[int, DeviceId], list[tuple[int, Fraction]]],
+) -> Dimension:
+    """Count the *slots*, shares of one size, that each device has free and that an eviction can add.
+
+    If evicting k pods of a device adds at most g(k) slots, each of them releases the largest g(k) / k.
+    """
+    free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)
+    for request in requests:
+        amount[request.pod] += _SLOT * request.n_devices * (request.share // size)
+    for (node, device), capacity in usable.items():
+        holders = victims.get((node, device), [])
+        shares = sorted((share for _, share in holders), reverse=True)
+        slots = [max(left // size, 0) for left in accumulate(shares, initial=capacity - sum(shares))]
+        free[node] += _SLOT * slots[0]
+        rate = max((Fraction(slots[k] - slots[0], k) for k in range(1, len(slots))), default=0)
+        for pod, _ in holders:
+            amount[pod] += math.ceil(_SLOT * rate)
+    return Dimension(f"slots/{size}", free, amount)
 
 
 def _share_requests(

@@ -12,25 +12,25 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ...framework.definitions import names
-from ...framework.dra.candidates import candidates
-from ...framework.dra.capacity import capacities
-from ...framework.dra.extended import device_backed_resources, nodes_with_allocatable
-from ...framework.dra.index import DeviceIndex, device_index
-from ...framework.dra.pod_claims import UnusableClaimError
-from ...framework.index.ports import conflict
-from ...framework.plugins.node_resources_fit import resource_demand
-from ...framework.state.state import State
-from ...framework.volumes.attachments import UNLIMITED, attachments_of
+from ..definitions import names
+from ..dra.candidates import candidates
+from ..dra.capacity import capacities
+from ..dra.extended import device_backed_resources, nodes_with_allocatable
+from ..dra.index import DeviceIndex, device_index
+from ..dra.pod_claims import UnusableClaimError
+from ..index.ports import conflict
+from ..plugins.node_resources_fit import resource_demand
+from ..state.state import State
+from ..volumes.attachments import UNLIMITED, attachments_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ...framework.definitions.arrays import Ints
-    from ...framework.dra.claims import Alternative
-    from ...framework.dra.devices import Device
-    from ...framework.dra.state import ClaimState
-    from ...framework.index.cluster import Cluster
+    from ..definitions.arrays import Ints
+    from ..dra.claims import Alternative
+    from ..dra.devices import Device
+    from ..dra.state import ClaimState
+    from ..index.cluster import Cluster
 
 
 class Dimension(NamedTuple):

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from numpy.typing import NDArray
 
-    from ....framework.definitions.arrays import Bools, Ints
+    from ..definitions.arrays import Bools, Ints
 
 _BITS: Final = 30
 # The most states that the first, second and third search keep. A search that drops no state is exact. One
@@ -131,6 +131,8 @@ class Knapsack:
     ----------
     finished : bool
         Whether further calls of `tighten` cannot lower the bound.
+    is_exact : bool
+        Whether the bound is the optimum, but for the rounding of profits.
     """
 
     def __init__(self, items: Items, capacity: Ints, rules: Callable[[], ConditionalLimits]) -> None:
@@ -151,7 +153,7 @@ class Knapsack:
         linear = self._linear_bound(self._order, self._copies[self._order])
         self._linear = int(linear.from_item(0, self._surrogate(self._capacity)))
         self._upper = self._linear
-        self.finished = False
+        self.finished = self.is_exact = False
         self._find_rules = rules
         self._rules: ConditionalLimits | None = None
 
@@ -180,6 +182,7 @@ class Knapsack:
         # If the bound is still above the target, it is the optimum or the best that the widest search can
         # prove, so another call would not lower it. Nor can it fall below 0.
         self.finished = self._upper > target or target == 0
+        self.is_exact = self.finished and self._upper <= threshold
 
     def _surrogate(self, amounts: Ints) -> Ints:
         """Return the size of each vector of amounts in the surrogate dimension."""

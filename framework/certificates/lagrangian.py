@@ -24,16 +24,17 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.planning.measures.weights import weights_of
-from ....framework.rules.eviction_units import eviction_units
-from ..verifier import InvalidCertificate
+from ..planning.measures.weights import weights_of
+from ..rules.eviction_units import eviction_units
+from .claims import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
 from .knapsack import Items, Knapsack
+from .quotas import Quotas
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ....framework.definitions.arrays import Ints
+    from ..definitions.arrays import Ints
     from .ceilings import Ceiling
     from .model import EvictionWay, NodeModel
     from .placements import PlacementLimits
@@ -91,6 +92,7 @@ class Lagrangian:
         self._add_gangs(limit_multipliers)
         self._add_gang_domains()
         self._add_whole_group_evictions()
+        self._add_quotas()
         self._add_domain_rows()
         # Charge every eviction here. A victim that remains earns its cost back as profit.
         self.constant += sum(self._eviction_cost[placement_limits.victims].tolist())
@@ -173,6 +175,24 @@ class Lagrangian:
             if self._placement_limits.is_victim[group.evicted_together[0]]:
                 cost_if_evicted = -sum(multipliers)
                 self.constant += min(cost_if_evicted, 0)  # the cheaper value of `group evicted`
+
+    def _add_quotas(self) -> None:
+        """Add the rows of queues' quotas; see `quotas`."""
+        names = [name for name in self._unused if name.startswith("quota[")]
+        if not names:
+            return
+        quotas, max_profit = Quotas(self._model, self._placement_limits), 0
+        for name in names:
+            row, multiplier = quotas.named(name), self._unused.pop(name)
+            amounts = (*row.releases.values(), *(int(each.max()) for each in row.charges.values()))
+            max_profit += multiplier * max(amounts, default=0)
+            if max_profit >= 2**60:
+                raise InvalidCertificate("its multipliers are too large")
+            self.constant -= multiplier * row.limit
+            for cls, charges in row.charges.items():
+                self._local_profit[cls] -= multiplier * charges
+            for pod, amount in row.releases.items():
+                self._eviction_cost[pod] -= multiplier * amount
 
     def _add_domain_rows(self) -> None:
         """Add the remaining rows, which must belong to ceilings.

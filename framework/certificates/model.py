@@ -10,23 +10,24 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.cycle.runtime import framework_for
-from ....framework.planning.measures.weights import weights_of
-from ....framework.rules.budgets import budgets, charged_budgets
-from ....framework.rules.eviction_limits import never_evict_mask
-from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
-from ....framework.rules.groups import group_of
-from ....framework.rules.preemptor_priority import min_preemptor_priority
-from ....framework.rules.victim_levels import charged_level
-from ....models import tiers
+from ...models import tiers
+from ...models.certificate import NODE_RELAXATION
+from ..cycle.runtime import framework_for
+from ..planning.measures.weights import weights_of
+from ..rules.budgets import budgets, charged_budgets
+from ..rules.eviction_limits import never_evict_mask
+from ..rules.eviction_units import eviction_units, preemptor_nodes
+from ..rules.groups import group_of
+from ..rules.preemptor_priority import min_preemptor_priority
+from ..rules.victim_levels import charged_level
 from .capacities import node_dimensions
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Hashable
+    from collections.abc import Callable, Collection, Hashable, Mapping
 
-    from ....framework.definitions.arrays import Bools
-    from ....framework.index.cluster import Cluster
-    from ....models.kubernetes.label_selectors import CompiledSelector
+    from ...models.kubernetes.label_selectors import CompiledSelector
+    from ..definitions.arrays import Bools, Ints
+    from ..index.cluster import Cluster
 
 EvictionWay = tuple[str, ...]
 """One way to evict a pod, as the names of the *rows* (linear inequalities) that count the eviction.
@@ -66,14 +67,17 @@ class NodeModel:
     limits : dict
         The most evictions that each of the rows `pdb[…]`, `maxEvictions` and `maxViolations` allows, by name;
         never negative.
+    assumed_limits : mapping
+        See `NodeVerifier.assuming`; otherwise empty.
     """
 
-    def __init__(self, cluster: Cluster) -> None:
+    def __init__(self, cluster: Cluster, version: int = NODE_RELAXATION) -> None:
         self.cluster = cluster
+        self.assumed_limits: Mapping[int, Ints] = {}
         self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         masks = {pod: framework_for(cluster, pod).static_mask(pod) for pod in cluster.pending}
         self.evictable = _evictable(cluster, masks)
-        dimensions = node_dimensions(cluster, self.evictable)
+        dimensions = node_dimensions(cluster, self.evictable, version)
         self.free = np.stack([each.free for each in dimensions], axis=1)
         self.amounts = np.stack([each.amount for each in dimensions], axis=1)
         self.classes = self._classes(masks)

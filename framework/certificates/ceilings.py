@@ -13,19 +13,19 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.definitions import names
-from ....framework.rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
-from ....framework.rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
+from ..definitions import names
+from ..rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
+from ..rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
     from numpy.typing import NDArray
 
-    from ....framework.definitions.arrays import Bools, Ints
-    from ....framework.index.affinity import AffinityTerm
-    from ....framework.index.cluster import Cluster
-    from ....framework.rules.spread import SpreadConstraint
+    from ..definitions.arrays import Bools, Ints
+    from ..index.affinity import AffinityTerm
+    from ..index.cluster import Cluster
+    from ..rules.spread import SpreadConstraint
     from .model import NodeModel
 
 

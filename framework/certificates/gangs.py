@@ -23,14 +23,14 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....framework.rules.groups import group_of, groups
-from ....framework.workload.composite_rules import joint_domains
-from ..verifier import InvalidCertificate
+from ..rules.groups import group_of, groups
+from ..workload.composite_rules import joint_domains
+from .claims import InvalidCertificate
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....framework.definitions.arrays import Ints
+    from ..definitions.arrays import Ints
     from .model import NodeModel
     from .placements import PlacementLimits
 

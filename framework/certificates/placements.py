@@ -22,17 +22,17 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ....framework.definitions import names
-from ....framework.rules.affinity import matches_all, required_affinity
-from ....framework.rules.groups import groups
-from ....framework.rules.spread import hard_constraints, nodes_with_keys
-from ....framework.workload.composite_rules import joint_domains
+from ..definitions import names
+from ..rules.affinity import matches_all, required_affinity
+from ..rules.groups import groups
+from ..rules.spread import hard_constraints, nodes_with_keys
+from ..workload.composite_rules import joint_domains
 from .knapsack import ConditionalLimits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....framework.definitions.arrays import Ints
+    from ..definitions.arrays import Ints
     from .ceilings import Ceiling
     from .model import NodeModel
 
@@ -129,6 +129,9 @@ class PlacementLimits:
             constraints = hard_constraints(model.cluster, model.classes[cls][0])
             has_topology_keys = nodes_with_keys(model.cluster, constraints)
             copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & has_topology_keys)
+            if assumed := model.assumed_limits:  # equivalent pods share one array
+                distinct = {id(assumed[pod]): assumed[pod] for pod in model.classes[cls]}
+                copies[cls] = np.minimum(copies[cls], sum(distinct.values()))
         return copies
 
     def _occupancy(self, ceiling: Ceiling) -> Occupancy:

@@ -1,0 +1,1 @@
+"""Check the bounds of a search independently, and withdraw those that fail (docs/proof.md)."""

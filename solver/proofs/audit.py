@@ -1,0 +1,181 @@
+"""Decide when each bound is checked, within one allowance of time for a whole run.
+
+The verifier (`prover`) certifies a bound, rejects it or leaves it undecided. A rejected bound is withdrawn.
+An undecided one that closes a tier gets a `second_opinion`.
+"""
+
+from __future__ import annotations
+
+from contextlib import contextmanager, suppress
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from ...encoders.build import build_problem
+from ...framework.certificates.claims import certifiable
+from ...models.plan import Tier
+from ..arrays.decoding import assignment_of
+from ..bounds.bound import Bound, Source
+from ..deadline import Deadline, OutOfTime, monotonic
+from ..failures import containing_errors
+from ..search.array_search import new_relaxation
+from ..work import refunded
+from .prover import Prover, costs_in
+from .second_opinion import challenge
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...framework.index.cluster import Cluster
+    from ..node_relaxation.relaxation import NodeRelaxation
+    from ..options import SolveOptions
+    from ..search.incumbent import Incumbent
+    from ..search.state import SearchState
+
+#: The share of the time limit for all checks and certificates.
+AUDIT_SHARE: Final = 0.1
+# Under a work limit they have an allowance of their own: as much as the search, up to this.
+_MAX_WORK: Final = 6.0
+# The share of the allowance for tiers below an open one, whose checks a better plan makes obsolete.
+_PROVISIONAL_SHARE: Final = 0.15
+# The shares of what is left for one verification, and for one search for dual values or a better plan.
+_VERIFYING_SHARE: Final = 0.7
+_SEARCHING_SHARE: Final = 0.3
+# The seconds per pod to build the verifier's rows, which cannot be interrupted.
+_SECONDS_PER_POD: Final = 3e-5
+# These bounds come from the model that would give the second opinion, or have had one.
+_UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT, Source.WARM_START})
+
+
+class Audit:
+    """The checks of one round's bounds.
+
+    Attributes
+    ----------
+    seconds : float
+        What is left of the allowance.
+    relaxation : NodeRelaxation or None
+        The relaxation whose dual values the verifier gets.
+    """
+
+    def __init__(self, cluster: Cluster, options: SolveOptions) -> None:
+        self._cluster = cluster
+        self._prover = Prover(cluster)
+        work = options.work_limit
+        self.seconds = AUDIT_SHARE * options.time_limit if work is None else min(work, _MAX_WORK)
+        self._reserved_seconds = (1 - _PROVISIONAL_SHARE) * self.seconds
+        self.relaxation: NodeRelaxation | None = None
+        # The costs down to each closed tier that has been checked.
+        self._verified: set[tuple[int, ...]] = set()
+        self._challenged: set[tuple[int, ...]] = set()
+
+    @contextmanager
+    def spending(self, share: float) -> Iterator[Deadline]:
+        """Run a block on a share of the remaining allowance. A timeout or an internal error ends only it."""
+        with refunded():
+            start = monotonic()
+            deadline = Deadline(start + share * self.seconds)
+            with containing_errors(), suppress(OutOfTime), deadline.enforced():
+                yield deadline
+            self.seconds -= monotonic() - start
+
+    @property
+    def has_time(self) -> bool:
+        """Whether the allowance suffices to build a verifier."""
+        return self.seconds > _SECONDS_PER_POD * len(self._cluster.pods)
+
+    def check_closed_tiers(self, state: SearchState, *, is_last: bool = False) -> None:
+        """Check the bound of each tier that a search has closed since the last call."""
+        for tier, name in enumerate(state.names[: state.options.tiers]):
+            costs = state.costs[: tier + 1]
+            if state.interrupted or costs in self._challenged or not _is_in_doubt(state, tier):
+                continue
+            is_final = is_last or not any(state.gaps()[:tier])
+            is_affordable = is_final or self.seconds > self._reserved_seconds
+            if is_affordable and costs not in self._verified and self.relaxation is not None:
+                self._verified.add(costs)
+                self._verify(
+                    state.incumbent, name, costs[:-1], _VERIFYING_SHARE if is_final else _PROVISIONAL_SHARE
+                )
+            if is_final and _is_in_doubt(state, tier):
+                self._challenged.add(costs)
+                best = state.incumbent.best
+                with self.spending(_SEARCHING_SHARE) as deadline:
+                    challenge(state, tier, deadline)
+                if state.incumbent.best is not best:
+                    state.refresh_costs()
+
+    def check_answer(self, incumbent: Incumbent, *, certify_all: bool) -> None:
+        """Verify the relaxation's bounds that prove a tier, or with `certify_all` all bounds."""
+        costs = incumbent.valuation.costs
+
+        def uncertified(*, proven: bool) -> Iterator[tuple[str, tuple[int, ...]]]:
+            for k, tier in enumerate(incumbent.valuation.tiers):
+                bound = incumbent.tightest(tier.name)
+                is_wanted = bound and (certify_all or bound.source is Source.NODE_RELAXATION)
+                if (
+                    bound
+                    and is_wanted
+                    and bound.proof == "solver only"
+                    and (bound.value == tier.value) == proven
+                ):
+                    yield tier.name, costs[:k]
+
+        for name, given in uncertified(proven=True):
+            self._verify(incumbent, name, given, _VERIFYING_SHARE)
+        if certify_all:
+            for name, given in uncertified(proven=True):
+                self._find_dual_values(incumbent, name, given)
+                self._verify(incumbent, name, given, _VERIFYING_SHARE)
+            # A proven tier without a certificate needs the time for branching.
+            share = _PROVISIONAL_SHARE if any(uncertified(proven=True)) else _VERIFYING_SHARE
+            for name, given in uncertified(proven=False):
+                self._verify(incumbent, name, given, share)
+
+    def _verify(self, incumbent: Incumbent, name: str, given: tuple[int, ...], share: float) -> None:
+        """Attach a certificate to a tier's bound, withdraw the bound, or leave it undecided."""
+        bound, tier, above = _claim(incumbent, name, given)
+        if not (self.has_time and certifiable(self._cluster, tier)):
+            return
+        with self.spending(share) as deadline:
+            verdict = self._prover.judge(tier, above, self.relaxation, deadline)
+            if verdict.certificate is not None:
+                incumbent.add_bound(replace(bound, given=given, certificate=verdict.certificate))
+            elif verdict.is_rejected:
+                incumbent.withdraw(
+                    Source.NODE_RELAXATION, f"{name}: the verifier rejects the bound {bound.value}"
+                )
+
+    def _find_dual_values(self, incumbent: Incumbent, name: str, given: tuple[int, ...]) -> None:
+        """Solve the relaxation until it reaches a bound that another method has found."""
+        _, tier, above = _claim(incumbent, name, given)
+        if not (self.has_time and certifiable(self._cluster, tier)):
+            return
+        if self.relaxation is None:
+            with self.spending(_VERIFYING_SHARE) as deadline:
+                problem = build_problem(self._cluster, deadline.enforcing())
+                self.relaxation = new_relaxation(problem, 0, deadline, optional=True)
+        if (relaxation := self.relaxation) is not None:
+            with self.spending(_SEARCHING_SHARE) as deadline:
+                *costs, target = costs_in(relaxation, tier, above)
+                relaxation.improve(costs, target, assignment_of(relaxation.model, incumbent.best), deadline)
+
+
+def _is_in_doubt(state: SearchState, tier: int) -> bool:
+    """Whether a bound that only its source vouches for closes a tier."""
+    bound = state.incumbent.tightest(state.names[tier], state.costs)
+    if bound is None or bound.certificate is not None or bound.source in _UNCHALLENGED:
+        return False
+    return state.incumbent.cost_of_value(bound.tier, bound.value) == state.costs[tier]
+
+
+def _claim(incumbent: Incumbent, name: str, given: Sequence[int]) -> tuple[Bound, Tier, list[Tier]]:
+    """Return a tier's bound under the `given` costs, then the tier and those above it."""
+    bound = incumbent.tightest(name, given)
+    assert bound is not None
+    tiers = []
+    for tier, cost in zip(
+        incumbent.valuation.tiers, (*given, incumbent.cost_of_value(name, bound.value)), strict=False
+    ):
+        value = incumbent.value_of_cost(tier.name, cost)
+        tiers.append(Tier(name=tier.name, sense=tier.sense, value=value, bound=value, proven=True))
+    return bound, tiers[-1], tiers[:-1]

@@ -1,0 +1,63 @@
+"""Decide whether the verifier knows every rule behind a bound of the node relaxation.
+
+Only then is its refusal evidence of a bug. A priced row that it lacks shows in the translation (`export`).
+This module covers the rules that have no price: those of the knapsacks, and those that fix variables.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ...framework.rules.affinity import required_affinity
+from ..kernel.search_state import NO_PRIORITY
+from ..node_relaxation.tier_program import TierProgram
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...encoders.problem import Problem
+    from ...framework.certificates.verifier import NodeVerifier
+    from ..node_relaxation.master import DualBound
+    from ..node_relaxation.relaxation import NodeRelaxation
+
+
+def assuming_classes(verifier: NodeVerifier, problem: Problem) -> NodeVerifier:
+    """Return a verifier that also knows the classes' limits by node, and which pods may be victims.
+
+    Those come from all filters, the user's included. They are the relaxation's input, and not its rows.
+    """
+    limits = {pod: cls.limit for cls in problem.classes for pod in cls.pods}
+    return verifier.assuming(limits, {pod for victim in problem.victims for pod in victim.pods})
+
+
+def uses_unknown_rule(relaxation: NodeRelaxation, given: Sequence[int], dual_bound: DualBound | None) -> bool:
+    """Whether a bound may rest on a rule that the verifier lacks, or states in a weaker form.
+
+    `dual_bound` is None if the bound only counts the pods without a feasible node.
+    """
+    model, program = relaxation.model, relaxation.program
+    problem, tier_program = model.problem, TierProgram(program, given)
+    relevant = [c for j in np.flatnonzero(tier_program.is_relevant) for c in program.classes[j]]
+    if any(required_affinity(problem.cluster, problem.classes[c].pod) for c in relevant):
+        return True
+    if dual_bound is None:
+        return False
+    if model.shares.n_cards[relevant].any():  # their dimensions come from an LP
+        return True
+    return dual_bound.from_patterns and _needs_preemptor_rule(tier_program, dual_bound)
+
+
+def _needs_preemptor_rule(tier_program: TierProgram, dual_bound: DualBound) -> bool:
+    """Whether a pattern could profit from a victim that none of its new pods may preempt."""
+    program, priority = tier_program.program, tier_program.priorities()
+    victims = np.arange(program.n_pending, program.first_auxiliary)
+    victims = victims[(tier_program.upper[victims] > 0) & (priority[victims] != NO_PRIORITY)]
+    pods = np.flatnonzero(tier_program.upper[: program.n_pending])
+    if not len(victims) or not len(pods):
+        return False
+    is_priced = tier_program.row < program.first_class_row
+    prices = dual_bound.prices[tier_program.row[is_priced]] * program.coefficients[is_priced]
+    eviction_costs = np.bincount(tier_program.term_variable[is_priced], prices, len(priority))[victims]
+    return bool(eviction_costs.min() < 0 or priority[pods].min() < priority[victims].max())
