@@ -12,7 +12,6 @@ RUN pip wheel --no-cache-dir --no-deps --wheel-dir /wheels .
 FROM python:3.11-slim
 # The search is compiled below: for any CPU of the architecture, into a cache that may be read-only.
 ENV NUMBA_CPU_NAME=generic
-ENV NUMBA_CACHE_LOCATOR_CLASSES=kubestow.solver.prebuilt_cache.PrebuiltCacheLocator
 COPY constraints.txt /tmp/constraints.txt
 COPY --from=build /wheels /wheels
 RUN wheel=$(ls /wheels/kubestow-*.whl) \

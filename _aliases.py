@@ -569,7 +569,6 @@ RENAMED: Final[dict[str, str]] = {
     "framework.rules.hierarchy:QUORUM": "NO_QUORUM_SUFFIX",
     "framework.rules.movable:WITH_NODE": "DELETED_WITH_NODE",
     "framework.volumes.provisioning:provisioning": "provisioning_verdicts",
-    "framework.workload.attempt:assume": "assume_on_plugins",
     "framework.workload.attempt:attempt": "try_placement",
     "framework.workload.attempt:walk": "place_members",
     "framework.workload.composite_rules:nodes_above": "nodes_allowed_by_ancestors",

@@ -23,7 +23,8 @@ from typing import TYPE_CHECKING, Final, Literal
 from ..framework.build import build_cluster
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ..framework.rules.supported import require_supported
-from ..models.errors import Unreplayed, is_interrupt
+from ..models.errors import InternalError, Unreplayed, is_interrupt
+from ..models.extensions import blamed
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
@@ -37,7 +38,7 @@ from .plans.effort import Stopwatch, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome
 from .plans.objective import evaluate_outcome
 from .plans.outcome import SolvedRound
-from .plans.replay import replay
+from .plans.replay import ReplayFailure, replay
 from .record import progress_of
 from .warm import COLD, WarmStart
 from .work import is_metering, metering
@@ -502,6 +503,9 @@ class _Round:
                 (plan, best, end), interrupted = run_to_the_end(finish)
             except KeyboardInterrupt:
                 raise Unreplayed from None
+            except ReplayFailure as error:
+                cause = blamed(InternalError(str(error)))
+                raise (error if isinstance(cause, InternalError) else cause) from None
         self._interrupted |= interrupted
         self._last_output_seconds = monotonic() - begin
         final = stats.model_copy(

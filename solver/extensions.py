@@ -1,59 +1,15 @@
-"""Register users' scheduler plugins, in this process and in the workers that run its tasks."""
+"""Register users' extensions in the workers that run this process's tasks."""
 
 from __future__ import annotations
 
 import threading
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
-from uuid import UUID, uuid4
 
-from ..encoders import ENCODERS
-from ..framework.definitions.default_plugins import PLUGINS
-from ..framework.plugins import FACTORIES, Plugin, check_factories
+from ..models.extensions import ACTIVE, Extension, registered
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
-
-    from ..encoders.family import Family
-    from ..framework.definitions.registry import PluginEntry
-
-
-@dataclass(frozen=True)
-class Extension:
-    """A user's plugin. A filter plugin also has a `family`, which encodes it in the CP-SAT model.
-
-    `identity` makes a copy in another process compare equal to the original.
-    """
-
-    entry: PluginEntry
-    plugin: type[Plugin] = field(compare=False)
-    family: Family | None = field(default=None, compare=False)
-    identity: UUID = field(default_factory=uuid4)
-
-
-ACTIVE: list[Extension] = []
-"""The extensions that are registered in this process."""
-
-
-@contextmanager
-def registered(extension: Extension) -> Iterator[None]:
-    """Register a plugin for the duration of a block; raise ValueError if its name is taken."""
-    name = extension.entry.name
-    if name in PLUGINS:
-        raise ValueError(f"a plugin named {name} is already registered")
-    PLUGINS[name], FACTORIES[name] = extension.entry, extension.plugin
-    ACTIVE.append(extension)
-    if extension.family is not None:
-        ENCODERS.append(extension.family)
-    try:
-        check_factories(PLUGINS, FACTORIES)
-        yield
-    finally:
-        if extension.family is not None:
-            ENCODERS.remove(extension.family)
-        ACTIVE.remove(extension)
-        del FACTORIES[name], PLUGINS[name]
 
 
 class _Worker:

@@ -1,6 +1,6 @@
 """Let Numba read a kernel cache that it cannot write, such as that of the container image.
 
-Numba ignores a read-only cache folder. `NUMBA_CACHE_LOCATOR_CLASSES` selects this locator instead.
+Numba ignores a read-only cache folder. `kernel.compiler` then tries this locator.
 """
 
 from numba.core.caching import InTreeCacheLocator

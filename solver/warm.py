@@ -22,7 +22,7 @@ from ..framework.rules.groups import groups
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark
 from ..models.snapshot import Snapshot
-from ..models.tiers import PREFERENCES
+from ..models.tiers import CUSTOM_TIERS, PREFERENCES
 from .bounds.bound import Bound, Source
 from .plans.outcome import Outcome
 
@@ -89,13 +89,13 @@ def _mapped(before: SolvedRound, cluster: Cluster, move: Move) -> Move | None:
 def bounds_from(before: SolvedRound, cluster: Cluster) -> Iterator[Bound]:
     """Yield an earlier round's bounds if this round is a restriction of it.
 
-    The preference tier is omitted, because its value may depend on the pending pods.
+    They end before a preference or custom tier, whose value may depend on the pending pods.
     """
     if not before.plan.stats.admissible or not is_restriction(cluster, before.cluster):
         return
     given: list[int] = []
     for tier in before.plan.tiers:
-        if tier.bound is None or tier.name in PREFERENCES:
+        if tier.bound is None or tier.name in PREFERENCES or tier.name in CUSTOM_TIERS:
             return
         yield Bound(tier.name, tier.bound, Source.WARM_START, tuple(given))
         given.append(_cost(tier))

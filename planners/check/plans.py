@@ -20,7 +20,6 @@ from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import FIRST_NODE_RELAXATION, VERIFIABLE_RELAXATIONS
-from ...models.tiers import PREFERENCES
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
@@ -45,9 +44,7 @@ _EVERY_STEP: Final = "every step passes every filter"
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     """Replay a plan of `solve -o json` and check its bounds."""
     cluster = build_cluster(snapshot)
-    # If the plan was made with `--prefer`, that preference is its last tier.
-    last_tier = plan.tiers[-1].name if plan.tiers else "none"
-    prefer = last_tier if last_tier in PREFERENCES else "none"
+    prefer = tiers.preference_among([tier.name for tier in plan.tiers])
     replayed = Finding(_EVERY_STEP, True, f"{len(plan.steps)} steps replayed")
     try:
         replay(cluster, plan, prefer)
@@ -201,6 +198,8 @@ def _is_proven_by_counting(cluster: Cluster, plan: Plan, tier: Tier) -> bool:
     pods is at most that of the pods that no counting proof excludes from every node.
     """
     assert tier.bound is not None
+    if tier.name in tiers.CUSTOM_TIERS:
+        return False
     if tier.sense == "min":
         return tier.bound <= 0
     for level in cluster.levels:

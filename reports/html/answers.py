@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
+from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import next_command
 from ..rounds.comparison import comparison_conclusion
 from ..rounds.conditions import condition_text
@@ -120,7 +121,7 @@ def _changed_tiers(upgrade: Upgrade) -> list[dict[str, Any]]:
 
 
 def _is_trivial(tier: Tier) -> bool:
-    return tier.value == 0 and tier.sense == "min" and tier.bound in (0, None)
+    return tier.value == 0 and is_built_in_cost(tier.name) and tier.bound in (0, None)
 
 
 def evictions(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:

@@ -12,6 +12,7 @@ from rich.text import Text
 
 from ...models import tiers as tier_names
 from ...models.plan import ComparedPod, ComparedTier, Comparison, Hindsight, Plan
+from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.section import RowGroup
@@ -124,7 +125,7 @@ def _tiers(comparison: Comparison) -> list[RenderableType]:
     rows = [
         _tier_row(tier, tier.name == comparison.first_difference, given.get(tier.name))
         for tier in comparison.tiers
-        if not (tier.sense == "min" and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
+        if not (is_built_in_cost(tier.name) and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
     ]
     columns = ("tier", "optimal", "bound", "greedy", *([given_label(comparison)] if given else []), "")
     return section(

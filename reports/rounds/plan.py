@@ -15,7 +15,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.plan import Fallback, Limits, Plan, Tier
-from ...models.tiers import LEVEL_TIER_PATTERN
+from ...models.tiers import LEVEL_TIER_PATTERN, is_built_in_cost
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
@@ -150,7 +150,7 @@ def _at_most(limit: int, noun: str) -> str:
 
 def _is_trivial(tier: Tier) -> bool:
     """Whether a tier is at its minimum of 0, and so is not worth a row."""
-    return tier.value == 0 and tier.sense == "min" and tier.bound in (0, None)
+    return tier.value == 0 and is_built_in_cost(tier.name) and tier.bound in (0, None)
 
 
 def _tiers(plan: Plan) -> list[RenderableType]:

@@ -82,6 +82,8 @@ class ArrayModel:
         The partitions of the nodes into topology domains, and the constraints between pods over them.
     gangs, costs
         The sets of pods that are placed or evicted together, and the objective.
+    is_round : bool
+        Whether the nodes and classes are exactly the problem's. A planner's model may add its own.
     """
 
     problem: Problem
@@ -97,6 +99,7 @@ class ArrayModel:
     counters: Sequence[DomainCounter]
     gangs: Gangs
     costs: Costs
+    is_round: bool = False
 
     @property
     def n_pod_classes(self) -> int:

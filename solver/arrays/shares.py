@@ -4,6 +4,9 @@ A *card* is a node-local device with one consumable capacity that no claim holds
 as a bin within its node. A class is supported if it requests a fixed share of a fixed number of cards, and on
 each of its nodes its selector matches exactly the cards. The device requests of other classes are checked
 only by the filters.
+
+The relaxation also describes devices with several capacities, such as memory and cores, by one `capacity` at
+a time. A class may then select only some of the cards, and counts with its smallest share.
 """
 
 from __future__ import annotations
@@ -77,16 +80,16 @@ class Shares:
         return sum(1 << bit for bit, device in enumerate(self.cards.get(node, ())) if device.id in used)
 
 
-def build_shares(problem: Problem) -> Shares:
+def build_shares(problem: Problem, capacity: str = "") -> Shares:
     """Describe the shared devices of a round; there are no cards if no class is supported."""
     devices = problem.devices
     if devices is None:
         return no_shares(problem)
-    cards = _cards(devices)
-    requests = dict(_requests(problem, devices, cards)) if cards else {}
+    cards = _cards(devices, capacity)
+    requests = dict(_requests(problem, devices, cards, capacity)) if cards else {}
     if not requests:
         return no_shares(problem)
-    free, released = _occupancy(problem, devices, cards)
+    free, released = _occupancy(problem, devices, cards, capacity)
     sizes = [size for _, size in requests.values()]
     scale = lcm(*(amount.denominator for amount in (*free.values(), *released.values(), *sizes)))
     if max(*free.values(), *released.values(), *sizes) * scale > _MAX_AMOUNT:
@@ -110,23 +113,32 @@ def no_shares(problem: Problem, width: int = 0) -> Shares:
     return Shares({}, free, release, size, size.copy(), {})
 
 
-def _is_card(kind: DeviceKind) -> bool:
+def capacity_names(problem: Problem) -> list[str]:
+    """Return the names of the capacities of all shared devices."""
+    kinds = () if problem.devices is None else problem.devices.kinds
+    devices = {kind.device.capacity_class: kind.device for kind in kinds if kind.shared}
+    return sorted({name for device in devices.values() for name in capacities(device.spec, device.id.driver)})
+
+
+def _is_card(kind: DeviceKind, capacity: str) -> bool:
     device = kind.device
     local = kind.shared and kind.holder is None and not kind.is_multi_node
+    if capacity:
+        return local and capacity in capacities(device.spec, device.id.driver)
     return local and not device.counters and len(device.spec.capacity) == 1
 
 
-def _cards(devices: DeviceProblem) -> dict[int, list[Device]]:
+def _cards(devices: DeviceProblem, capacity: str) -> dict[int, list[Device]]:
     """Return the cards of each node that has some, but no more than `_MAX_CARDS`."""
     cards: dict[int, list[Device]] = {}
-    for kind in filter(_is_card, devices.kinds):
-        if kind.accessible_nodes is not None and kind.accessible_nodes.any():
+    for kind in devices.kinds:
+        if _is_card(kind, capacity) and kind.accessible_nodes is not None and kind.accessible_nodes.any():
             cards.setdefault(int(kind.accessible_nodes.argmax()), []).append(kind.device)
     return {node: on_node for node, on_node in cards.items() if len(on_node) <= _MAX_CARDS}
 
 
 def _requests(
-    problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]]
+    problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]], capacity: str
 ) -> Iterator[tuple[int, tuple[Alternative, Fraction]]]:
     """Yield each supported class with its request and the size of its share."""
     sizes: dict[tuple[Hashable, int], Fraction | None] = {}
@@ -145,15 +157,17 @@ def _requests(
         nodes = np.flatnonzero(cls.mask).tolist()
         for node in with_checkpoints(nodes):
             if (spec.number, node) not in sizes:
-                sizes[spec.number, node] = _share_size(devices, request, node, cards.get(node, []))
+                sizes[spec.number, node] = _share_size(devices, request, node, cards.get(node, []), capacity)
         distinct = {sizes[spec.number, node] for node in nodes}
+        if capacity and distinct:
+            distinct = {min(size or Fraction(0) for size in distinct)}
         size = distinct.pop() if len(distinct) == 1 else None  # it must be known, and equal on all nodes
-        if size and not spec.constraints:
+        if size and (capacity or not spec.constraints):
             yield cls.index, (request, size)
 
 
 def _share_size(
-    devices: DeviceProblem, request: Alternative, node: int, cards: list[Device]
+    devices: DeviceProblem, request: Alternative, node: int, cards: list[Device], capacity: str
 ) -> Fraction | None:
     """Return the amount that a request uses on each card of a node.
 
@@ -161,6 +175,8 @@ def _share_size(
     node's cards.
     """
     usable = [device for _, kind_devices in devices.options(request, node) for device in kind_devices]
+    if capacity and {device.number for device in usable} <= {device.number for device in cards}:
+        return min(((request.consumption(d) or {}).get(capacity, Fraction(0)) for d in usable), default=None)
     if {device.number for device in usable} != {device.number for device in cards}:
         return None
     amounts = {amount for device in usable for amount in (request.consumption(device) or {}).values()}
@@ -168,7 +184,7 @@ def _share_size(
 
 
 def _occupancy(
-    problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]]
+    problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]], capacity: str
 ) -> tuple[dict[tuple[int, int], Fraction], dict[tuple[int, int], Fraction]]:
     """Return the free capacity by node and card, and the releases by victim class and card.
 
@@ -181,8 +197,10 @@ def _occupancy(
     position, free = {}, {}
     for node, on_node in cards.items():
         for bit, device in enumerate(on_node):
-            [capacity] = capacities(device.spec, device.id.driver).values()
-            position[device.identity], free[node, bit] = (node, bit), capacity.value
+            [total] = (
+                c for name, c in capacities(device.spec, device.id.driver).items() if capacity in ("", name)
+            )
+            position[device.identity], free[node, bit] = (node, bit), total.value
     victim_of = {pod: v.index for v in problem.victims for pod in v.pods}
     pods = problem.cluster.pods
     released: dict[tuple[int, int], Fraction] = {}
@@ -194,7 +212,9 @@ def _occupancy(
                 continue
             holders = [i for i in consumers if pods[i].initial_node == node]
             if holders and not result.admin:
-                amount = sum((amount for _, amount in result.consumed), Fraction(0))
+                amount = sum(
+                    (amount for name, amount in result.consumed if capacity in ("", name)), Fraction(0)
+                )
                 free[node, bit] -= amount
                 if all(i in victim_of for i in holders):
                     # All holders must leave to free the share, so crediting any one of them is a relaxation.

@@ -16,7 +16,6 @@ import numpy as np
 from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
-from ...models.errors import InternalError
 from ...models.progress import ProgressListener, ignore_progress
 
 if TYPE_CHECKING:
@@ -174,13 +173,13 @@ def rows_of(
 ) -> Rows:
     """Read a model's constraints (linear, clauses, at-most-one) and variable domains.
 
-    `constraint` and `variable` are the indices of the first ones to read; earlier ones are skipped.
+    `constraint` and `variable` are the indices of the first ones to read; earlier ones are skipped. A user's
+    other constraints, and holes in domains, are left out, which makes the rows a relaxation.
     """
     proto = model.proto
     new_variables = range(variable, len(proto.variables))
-    domains = np.array([tuple(proto.variables[k].domain) for k in new_variables], dtype=np.int64).reshape(
-        -1, 2
-    )
+    intervals = (tuple(proto.variables[k].domain) for k in new_variables)
+    domains = np.array([(each[0], each[-1]) for each in intervals], dtype=np.int64).reshape(-1, 2)
     terms: list[tuple[Sequence[int], Sequence[int]]] = []
     limits: list[tuple[int, int]] = []
     literals: list[Sequence[int]] = []
@@ -191,7 +190,7 @@ def rows_of(
         enforced = list(message.enforcement_literal)
         if message.has_linear():
             terms.append((list(message.linear.vars), list(message.linear.coeffs)))
-            low, high = message.linear.domain
+            low, *_, high = message.linear.domain
             limits.append((low, high))
             literals.append(enforced)
         elif message.has_bool_and():
@@ -204,8 +203,6 @@ def rows_of(
         elif message.has_at_most_one():
             _clause(terms, limits, list(message.at_most_one.literals), LOWEST, 1)
             literals.append(enforced)
-        else:
-            raise InternalError(f"cannot linearise {message}")
     bounds = np.array(limits, dtype=np.int64).reshape(-1, 2)
     return Rows(
         variable_lower=domains[:, 0],

@@ -7,6 +7,9 @@ from enum import StrEnum
 from operator import le
 from typing import TYPE_CHECKING
 
+from ...framework.planning.measures.custom_tiers import (
+    reported_bound,
+)
 from ...models.plan import Tier
 
 if TYPE_CHECKING:
@@ -79,7 +82,8 @@ def tiers_of(valuation: ObjectiveVector, bounds: Mapping[str, Bound] | None = No
     tiers = []
     for tier in valuation.tiers:
         stated = Tier(name=tier.name, sense=tier.sense, value=tier.value, bound=None, proven=False)
-        if bounds and (bound := bounds.get(tier.name)) and bound.covers(valuation.costs):
+        bound = (bounds or {}).get(tier.name)
+        if bound and bound.covers(valuation.costs) and reported_bound(tier.name, bound.value) is not None:
             proven = bound.value == tier.value
             stated = stated.model_copy(update={"bound": bound.value, "proven": proven, "proof": bound.proof})
         tiers.append(stated)

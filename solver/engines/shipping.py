@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any
 import cloudpickle
 
 from ...models.errors import KubestowError
-from ..extensions import ACTIVE, Extension, using
+from ...models.extensions import ACTIVE, Extension
+from ..extensions import using
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -120,19 +120,38 @@ def source_digest(module: ModuleType) -> str:
 
 
 @cache
-def _dispatcher(module: ModuleType) -> Any:
-    """Return Numba's dispatcher for a kernel, without compiling it."""
-    from numba import njit
+def _dispatcher(module: ModuleType, locator: str = "") -> Any:
+    """Return Numba's dispatcher for a kernel, without compiling it. `locator` overrides its cache folder."""
+    from numba import config, njit
 
     from . import numba_support
 
+    settings = vars(config)
+    if settings["DISABLE_JIT"]:
+        raise ImportError("NUMBA_DISABLE_JIT is set")
     numba_support.register(_MODULES[module])
     entry = numba_support.run_search if module is search else numba_support.run_relaxation
     entry.__qualname__ = f"{entry.__name__}_{source_digest(module)}"  # names the cache files
     dispatcher = njit(**_OPTIONS, nogil=True)(entry)
-    with suppress(RuntimeError):  # no folder is writable
-        numba_support.enable_checked_cache(dispatcher)
+    configured = settings["CACHE_LOCATOR_CLASSES"]
+    settings["CACHE_LOCATOR_CLASSES"] = locator or configured
+    try:
+        with suppress(RuntimeError):  # no folder is writable
+            numba_support.enable_checked_cache(dispatcher)
+    finally:
+        settings["CACHE_LOCATOR_CLASSES"] = configured
     return dispatcher
+
+
+def _prebuilt(module: ModuleType) -> Any:
+    """Return a kernel that was compiled into a read-only installation, which Numba passes over; or None."""
+    is_in_package = _dispatcher(module).stats.cache_path == str(Path(__file__).with_name("__pycache__"))
+    if not is_in_package and not os.environ.get("NUMBA_CACHE_DIR"):
+        with suppress(Exception):  # it is missing or damaged
+            dispatcher = _dispatcher(module, "kubestow.solver.prebuilt_cache.PrebuiltCacheLocator")
+            _compile(dispatcher, compiling=False)
+            return dispatcher
+    return None
 
 
 def _can_write_cache(module: ModuleType) -> bool:
@@ -150,7 +169,7 @@ def _load(module: ModuleType, *, compiling: bool) -> Kernel | None:
     """Make a kernel ready, from the cache or if allowed by compiling. A damaged cache is deleted."""
     with _lock, suppress(ImportError, OSError, _NotCached):  # Numba refuses to import beside a newer NumPy
         if module.__name__ not in _loaded:
-            dispatcher = _dispatcher(module)
+            dispatcher = _prebuilt(module) or _dispatcher(module)
             try:
                 _compile(dispatcher, compiling=compiling)
             except _NotCached:
@@ -216,4 +235,8 @@ def compile_all() -> bool:
 if __name__ == "__main__":
     from . import compiler  # under its own name, so that the cache refers to an importable module
 
-    sys.exit(0 if compiler.compile_all() else "Numba cannot be imported, so the search was not compiled")
+    sys.exit(
+        0
+        if compiler.compile_all()
+        else "Numba is disabled or cannot be imported, so the search was not compiled"
+    )

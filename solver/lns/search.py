@@ -149,7 +149,8 @@ class LargeNeighbourhoodSearch:
 
     def run(self, deadline: Deadline) -> Generator[bool, None, None]:
         """Take steps; yield after each whether it improved the plan. Closing it stops the running steps."""
-        workers = self._options.workers
+        # Only rows can tell whether the changes of two steps are compatible.
+        workers = 1 if self._model.context.nonlinear_rules else self._options.workers
         running: dict[Future[StepResult], _Step] = {}
         self._stopped.clear()
         pool = thread_pool(workers)
@@ -178,7 +179,7 @@ class LargeNeighbourhoodSearch:
             return None
         for _ in range(self._params.max_empty_draws):
             operator, nodes = self._neighbourhoods.draw()
-            submodel = self._submodels.extract(self.variables_to_free(nodes))
+            submodel = self._model.submodel(self.variables_to_free(nodes))
             if submodel is not None and (submodel.low < submodel.high).any():
                 return self._step(operator, submodel, seconds)
         return None

@@ -20,11 +20,12 @@ from ...encoders.devices.variables import device_variables
 from ...encoders.linear import HIGHEST, LOWEST, add_row
 from ...encoders.terms import Goal, Terms
 from ...models.errors import InternalError
+from ...models.extensions import blamed
 from ...models.progress import ProgressListener, ignore_progress
 from ..backends import cpsat
 from ..backends.sparse_rows import Rows, rows_of
 from ..deadline import monotonic
-from .submodel import Submodels
+from .submodel import Submodel, Submodels
 from .variable_index import VariableIndex
 
 if TYPE_CHECKING:
@@ -204,6 +205,25 @@ class RoundModel:
             self._submodels = Submodels(rows, np.zeros(rows.n_variables, dtype=np.int64))
         return self._submodels
 
+    def submodel(self, free: Ints) -> Submodel | None:
+        """Return the model of some variables around the point of `submodels`; None if it is infeasible.
+
+        Rows cannot express a user's non-linear rule. The result is then the whole model, with the other
+        placements and evictions fixed.
+        """
+        if not self.context.nonlinear_rules:
+            return self.submodels.extract(free)
+        model, point = self.context.model.clone(), self.submodels.x
+        model.proto.clear_objective()
+        model.proto.clear_solution_hint()
+        low, high = self.rows.variable_lower.copy(), self.rows.variable_upper.copy()
+        fixed = np.setdiff1d(self.variable_index.decision_variables, free)
+        low[fixed] = high[fixed] = point[fixed]
+        for variable, value in zip(fixed.tolist(), point[fixed].tolist(), strict=True):
+            domain = model.proto.variables[variable].domain
+            domain[0] = domain[1] = value
+        return Submodel(model, np.arange(self.variables), low, high)
+
     def solve_auxiliaries(
         self,
         counts: Mapping[tuple[int, int], int],
@@ -220,8 +240,8 @@ class RoundModel:
         self.values = None
         is_auxiliary = np.ones(self.variables, dtype=bool)
         is_auxiliary[self.variable_index.decision_variables] = False
-        if is_auxiliary.any():
-            submodel = submodels.extract(np.flatnonzero(is_auxiliary))
+        if is_auxiliary.any() or self.context.nonlinear_rules:
+            submodel = self.submodel(np.flatnonzero(is_auxiliary))
             if submodel is None:
                 return Completion.REFUSED
             submodel.set_objective(self.sum_of(names))
@@ -277,7 +297,7 @@ class RoundModel:
             solver, model, if_infeasible="proof", if_interrupted="return", on_solution=report
         )
         if result.invalid:
-            raise InternalError(f"invalid model: {model.validate()}")
+            raise blamed(InternalError(f"invalid model: {model.validate()}"))
         solution = self.solution(cpsat.values(solver)) if result.has_solution else None
         bound = None if result.bound is None else objective.first_bound(result.bound)
         return SearchResult(solution, bound, result.optimal, result.infeasible, result.interrupted)

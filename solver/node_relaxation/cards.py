@@ -18,6 +18,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.checkpoints import with_checkpoints
+from ..arrays.capacities import capacities_of
+from ..arrays.shares import Shares, build_shares, capacity_names
 from ..backends.lp import LinearProgram
 
 if TYPE_CHECKING:
@@ -46,10 +48,35 @@ _SLOT: Final = 60
 
 def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
     """Yield the demands by class and the capacities by node of each dimension."""
-    shares, classes = model.shares, model.problem.classes
-    if not shares.cards:
-        return
-    yield from _eviction_dimensions(model)
+    for shares in relaxed_shares(model):
+        if shares is not model.shares:  # the array model has its own total
+            total = shares.free.sum(axis=1), shares.release.sum(axis=1)
+            yield _dimension(model, shares.amount_per_card * shares.n_cards, *total)
+        yield from _eviction_dimensions(model, shares)
+        yield from _packing_dimensions(model, shares)
+
+
+def relaxed_shares(model: ArrayModel) -> list[Shares]:
+    """Return the array model's cards or, if they omit some requests, the cards by each capacity."""
+    problem = model.problem
+    tables = [model.shares]
+    if model.is_round and not capacities_of(problem).uncounted <= model.shares.requests.keys():
+        tables = problem.memo(
+            "shares", lambda: [build_shares(problem, name) for name in capacity_names(problem)]
+        )
+    return [shares for shares in tables if shares.cards]
+
+
+def _dimension(model: ArrayModel, demand: Ints, free: Ints, release: Ints) -> tuple[Ints, Ints]:
+    """Return the demands of pods and victims, and each node's capacity once its victims have left."""
+    capacity, first = free.copy(), model.n_pod_classes
+    np.add.at(capacity, model.victim_node[first:], release * model.class_size[first:])
+    return np.append(demand, release), capacity
+
+
+def _packing_dimensions(model: ArrayModel, shares: Shares) -> Iterator[tuple[Ints, Ints]]:
+    """Yield the dimensions that measure shares and cards with a function f."""
+    classes = model.problem.classes
     capacities = shares.free.copy()  # by node and card, once all victims have left
     # The array model's classes are the pending ones, followed by those of victims.
     released = shares.release * model.class_size[model.n_pod_classes :, None]
@@ -75,15 +102,15 @@ def card_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
             yield np.append(pod_demand, victim_demand), f[capacities].sum(axis=1)
 
 
-def _eviction_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
+def _eviction_dimensions(model: ArrayModel, shares: Shares) -> Iterator[tuple[Ints, Ints]]:
     """Yield dimensions that count *slots*: how many shares of one size the free part of each card holds.
 
     Running pods cannot change their card, so free capacity on different cards never adds up to a slot. A
     victim releases the most slots per eviction that any set of its card's victims does.
     """
-    shares, first = model.shares, model.n_pod_classes
+    first = model.n_pod_classes
     nodes, n_pods = model.victim_node[first:], model.class_size[first:]
-    victims_by_card = defaultdict(list)
+    victims_by_card: dict[tuple[int, int], list[int]] = defaultdict(list)
     for victim, card in np.argwhere(shares.release).tolist():
         victims_by_card[nodes[victim], card] += [victim] * n_pods[victim]
     sizes = np.unique(shares.amount_per_card[shares.amount_per_card > 0])
@@ -97,13 +124,10 @@ def _eviction_dimensions(model: ArrayModel) -> Iterator[tuple[Ints, Ints]]:
         per_eviction = -(-_SLOT * gained // np.arange(1, len(victims) + 1))  # rounded up
         released[:, np.unique(victims)] += per_eviction.max(axis=1, keepdims=True)
     for size, victim_demand in zip(sizes, released, strict=True):
-        capacity = _SLOT * (shares.free // size).sum(axis=1)
-        np.add.at(capacity, nodes, victim_demand * n_pods)
-        if max(capacity.max(), _SLOT * shares.amount_per_card.max() // size) < 2**40:  # exact as floats
-            yield (
-                np.append(_SLOT * (shares.amount_per_card // size) * shares.n_cards, victim_demand),
-                capacity,
-            )
+        demand = _SLOT * (shares.amount_per_card // size) * shares.n_cards
+        dimension = _dimension(model, demand, _SLOT * (shares.free // size).sum(axis=1), victim_demand)
+        if max(each.max() for each in dimension) < 2**40:  # sums must be exact as floats
+            yield dimension
 
 
 def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:

@@ -16,6 +16,10 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.ranks import total_alternative_rank
 from ...framework.index.caches import Dependency, cached
+from ...framework.planning.measures.custom_tiers import (
+    custom_tiers,
+    custom_value,
+)
 from ...framework.planning.measures.group_preferences import (
     desired_count_shortfall,
     preferred_topology_excess,
@@ -107,6 +111,13 @@ def evaluate_outcome(
         violating = _violating_if_invalid(charges, allowed, cluster.snapshot.limits.violations)
     values = _level_tiers(cluster, outcome, evicted, violating)
     values += _preference_tiers(cluster, outcome, end_state(cluster, outcome) if end is None else end, prefer)
+    if custom := custom_tiers(cluster).values():
+        values += [
+            TierValue(t.name, t.sense, custom_value(t, cluster, outcome.placed, outcome.victims))
+            for t in custom
+        ]
+        by_name = {value.name: value for value in values}
+        values = [by_name[name] for name in tiers.in_order(list(by_name))]
     refused = {c.pod for c, refusing in simulate_evictions(charges, allowed) if refusing}
     return ObjectiveVector(
         tiers=tuple(values),

@@ -8,6 +8,11 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ...framework.planning.measures.custom_tiers import (
+    custom_tiers,
+    custom_value,
+    missing_bound,
+)
 from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
@@ -21,6 +26,8 @@ if TYPE_CHECKING:
 
 def trivial_bound(cluster: Cluster, name: str) -> int:
     """Return a tier's trivial bound: all pending pods, the maximum score, or zero cost."""
+    if custom := custom_tiers(cluster).get(name):
+        return missing_bound(custom) if cluster.pending else custom_value(custom, cluster, {}, ())
     if name == tiers.SCORES:
         return max_points(cluster)
     if name == tiers.KEPT:  # counts the pods that a planner wants to stay scheduled

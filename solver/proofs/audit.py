@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 from ...encoders.build import build_problem
 from ...framework.certificates.claims import certifiable
 from ...models.plan import Tier
+from ...models.tiers import CUSTOM_TIERS
 from ..arrays.decoding import assignment_of
 from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, OutOfTime, monotonic
@@ -178,4 +179,4 @@ def _claim(incumbent: Incumbent, name: str, given: Sequence[int]) -> tuple[Bound
     ):
         value = incumbent.value_of_cost(tier.name, cost)
         tiers.append(Tier(name=tier.name, sense=tier.sense, value=value, bound=value, proven=True))
-    return bound, tiers[-1], tiers[:-1]
+    return bound, tiers[-1], [tier for tier in tiers[:-1] if tier.name not in CUSTOM_TIERS]

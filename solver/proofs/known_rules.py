@@ -12,6 +12,7 @@ import numpy as np
 
 from ...framework.rules.affinity import required_affinity
 from ..kernel.search_state import NO_PRIORITY
+from ..node_relaxation.cards import relaxed_shares
 from ..node_relaxation.tier_program import TierProgram
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def uses_unknown_rule(relaxation: NodeRelaxation, given: Sequence[int], dual_bou
         return True
     if dual_bound is None:
         return False
-    if model.shares.n_cards[relevant].any():  # their dimensions come from an LP
+    if any(shares.n_cards[relevant].any() for shares in relaxed_shares(model)):  # dimensions from an LP
         return True
     return dual_bound.from_patterns and _needs_preemptor_rule(tier_program, dual_bound)
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
+from ...models.tiers import FALLBACK
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
@@ -110,7 +111,8 @@ class RelaxedRound(RelaxedProblem):
 
     def has_model_for(self, tier: int) -> bool:
         """Whether the tier counts pods; the array model's last tier counts soft constraints instead."""
-        return self._arrays.local is not None and tier < self._arrays.n_tiers - 1
+        is_described = tier < self._arrays.n_tiers and self.state.names[tier] != FALLBACK
+        return self._arrays.local is not None and is_described
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return the relaxation, which all tiers share, building it if its kernel is ready."""

@@ -11,11 +11,15 @@ The array model numbers its tiers from 1, and ends with `fallback`, the tier of 
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...framework.planning.measures.custom_tiers import (
+    custom_tiers,
+)
 from ...models import tiers
 from ..arrays.costs import build_costs
 from ..arrays.decoding import assignment_of, decode
@@ -68,8 +72,9 @@ def array_model(problem: Problem) -> ArrayModel | None:
         cluster = problem.cluster
         if cluster.queried_pods or not (problem.fits_in_64_bits and problem.classes and cluster.n_nodes):
             return None
-        names = list(evaluate_outcome(cluster, Outcome(), end=problem.state).by_name())
-        model = build_model(problem, build_costs(problem, names))
+        empty_plan = evaluate_outcome(cluster, Outcome(), end=problem.state)
+        names = [name for name in empty_plan.by_name() if name not in custom_tiers(cluster)]
+        model = replace(build_model(problem, build_costs(problem, names)), is_round=True)
         largest_amount = max(model.capacity.max(initial=0), model.demand.max(initial=0))
         return model if largest_amount < _MAX_AMOUNT else None
 
@@ -138,10 +143,18 @@ class ArraySearch:
 
     @cached_property
     def n_tiers(self) -> int:
-        """How many of the first tiers the array model has; 0 if the round cannot have one."""
+        """How many of the first tiers the array model has; 0 if the round cannot have one.
+
+        They end before a custom tier, since the engines cannot see that they make it worse.
+        """
         problem = self._state.problem
         suits = problem.fits_in_64_bits and not problem.cluster.queried_pods
-        return self._state.names.index(tiers.FALLBACK) + 1 if suits else 0
+        names = self._state.names
+        return (
+            min([names.index(tiers.FALLBACK) + 1, *map(names.index, custom_tiers(problem.cluster))])
+            if suits
+            else 0
+        )
 
     def is_searching_tier(self, tier: int) -> bool:
         """Whether local search is running, and describes a tier for nearly all pods."""
@@ -174,12 +187,18 @@ class ArraySearch:
     def array_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
         """Convert the incumbent's costs of the first tiers to those of the array model."""
         assert self.local is not None
-        return tuple(cost + ideal for cost, ideal in zip(costs, self.local.model.costs.ideal, strict=False))
+        return tuple(
+            cost + ideal
+            for cost, ideal in zip(costs[: self.n_tiers], self.local.model.costs.ideal, strict=False)
+        )
 
     def _plan_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
         """Convert costs of the array model to those of the incumbent."""
         assert self.local is not None
-        return tuple(cost - ideal for cost, ideal in zip(costs, self.local.model.costs.ideal, strict=False))
+        return tuple(
+            cost - ideal
+            for cost, ideal in zip(costs[: self.n_tiers], self.local.model.costs.ideal, strict=False)
+        )
 
     def _attach(self, local: LocalSearch) -> None:
         for name in self._state.names[: self.n_tiers]:
@@ -191,6 +210,8 @@ class ArraySearch:
     def _lower_bound(self, given: Sequence[int]) -> int:
         """Return the best lower bound on the tier below the `given` costs, all in the array model's terms."""
         assert self.local is not None
+        if len(given) >= self.n_tiers:
+            return 0
         name, incumbent = self._state.names[len(given)], self._state.incumbent
         bound = incumbent.bound(name, self._plan_costs(given))
         cost = 0 if bound is None else self.local.model.costs.cost_of_value(len(given) + 1, bound)
@@ -223,7 +244,7 @@ class ArraySearch:
         state = self._state
         if (candidate := self._candidate()) is not None:
             seconds = self._decoding_seconds(candidate)
-            costs = candidate.costs[: state.options.tiers]
+            costs = candidate.costs[: self.n_tiers][: state.options.tiers]
             is_optimal = all(cost <= self._lower_bound(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(_DECODING_MARGIN * seconds)
             if is_optimal or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
@@ -244,7 +265,7 @@ class ArraySearch:
             (name, state.incumbent.value_of_cost(name, cost))
             for name, cost in zip(state.names, costs, strict=False)
         ]
-        for k, name in enumerate(model.costs.names):
+        for k, name in enumerate(state.names[: self.n_tiers]):
             state.add_bound(
                 name,
                 model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k])),

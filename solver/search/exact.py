@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from contextlib import closing
 from functools import cached_property
+from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from ..backends.interrupts import run_interruptibly
@@ -59,7 +60,7 @@ class ModelMethod(Method):
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough to build. The limit is lower if local search handles the tier."""
         state = self.state
-        return not (
+        return state.is_encoded(state.names[tier]) and not (
             state.too_large
             or (state.estimated_variables > state.params.huge_model and self._is_searched_locally(tier))
         )
@@ -79,7 +80,8 @@ class ModelMethod(Method):
         model.require_at_least_as_good(dict(state.values_above(tier)))
         is_large = state.is_large or model.variables > state.params.small_model
         reserve = min(_ORDER_SECONDS, _ORDER_SHARE * state.options.time_limit)
-        joint_tiers = combinable_tiers(model.goals, state.names[tier:], separate_placements=is_large)
+        encoded = list(takewhile(state.is_encoded, state.names[tier:]))
+        joint_tiers = combinable_tiers(model.goals, encoded, separate_placements=is_large)
         return joint_tiers, min(deadline, state.deadline.reserving(reserve))
 
     def _is_open(self, tier: int, above: list[tuple[str, int]], deadline: Deadline) -> bool:
@@ -105,7 +107,8 @@ class WholeModel(ModelMethod):
         """Whether the model is small enough for CP-SAT to solve it whole."""
         state = self.state
         n_variables, _ = state.size  # 0 until the model is built
-        return max(state.estimated_variables, n_variables) <= state.params.huge_model
+        is_small = max(state.estimated_variables, n_variables) <= state.params.huge_model
+        return is_small and state.is_encoded(state.names[tier])
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and all tiers above are proven."""

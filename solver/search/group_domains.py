@@ -48,7 +48,7 @@ class GroupDomains(Method):
         """Whether this is the first open tier of placements, and some groups have a domain to choose."""
         state = self.state
         placements = (
-            k for k, gap in enumerate(state.gaps()) if gap and state.names[k].startswith("scheduled")
+            k for k, gap in enumerate(state.gaps()) if gap and state.names[k].startswith("scheduled[")
         )
         return self.time_weight > 0 and tier == next(placements, None) and self._relaxation.applies
 

@@ -12,7 +12,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...framework.planning.measures.custom_tiers import (
+    reported_bound,
+)
 from ...models.errors import BoundContradiction
+from ...models.extensions import blamed
 from ..bounds.bound import Bound, Source
 from ..failures import is_strict, report
 from ..plans.outcome import Outcome, dump
@@ -70,7 +74,9 @@ class Incumbent:
     def _note(self, *names: str) -> None:
         if self._record is not None:
             costs = self.valuation.costs
-            self._record.note({name: (self.value(name), self.bound(name, costs)) for name in names})
+            self._record.note(
+                {name: (self.value(name), reported_bound(name, self.bound(name, costs))) for name in names}
+            )
 
     def offer(self, outcome: Outcome, valuation: ObjectiveVector) -> None:
         """Record a plan, and keep it if it is better; an outcome that is not `within_limits` is ignored."""
@@ -113,11 +119,17 @@ class Incumbent:
 
         Raises
         ------
+        ExtensionError
+            If the bound may come from a user's encoder.
         BoundContradiction
             In tests and benchmarks, or if the source is counting, below which there is no weaker bound.
         """
         if source in self.withdrawn:
             return
+        if source in (*Source.CP_SAT.family, Source.FEASIBLE_NODES):  # these include the user's encoders
+            error = blamed(BoundContradiction(reason))
+            if not isinstance(error, BoundContradiction):
+                raise error
         if is_strict() or source is Source.COUNTING:
             bounds = {name: bound.value for name, bound in self.bounds().items()}
             details = {"tiers": self.valuation.by_name(), "bounds": bounds, "source": str(source)}

@@ -19,9 +19,14 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 
+from ...framework.planning.measures.custom_tiers import (
+    custom_tiers,
+    reported_bound,
+)
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
-from ...models.errors import InternalError
+from ...models.errors import ExtensionError, InternalError
+from ...models.extensions import blamed
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
@@ -240,6 +245,11 @@ class SearchState:
             for name, cost in zip(self.names[:tier], self.costs, strict=False)
         ]
 
+    def is_encoded(self, name: str) -> bool:
+        """Whether the model describes a tier. Only a custom tier may lack an encoder."""
+        custom = custom_tiers(self.problem.cluster).get(name)
+        return custom is None or custom.encode is not None
+
     def value(self, name: str) -> int:
         """Return the best plan's value of a tier."""
         return self.incumbent.value(name)
@@ -256,9 +266,9 @@ class SearchState:
         """Return a tier's unconditional bound: all placeable pods, or zero cost."""
         if name in self._max_scheduled:
             return self._max_scheduled[name]
-        if name not in PREFERENCES:
+        if name not in PREFERENCES and name not in custom_tiers(self.problem.cluster):
             return 0
-        if self._model is None:
+        if self._model is None or name not in self._model.goals:
             return trivial_bound(self.problem.cluster, name)
         goal = self._model.goals[name]
         return goal.high if goal.sense == "max" else goal.low
@@ -315,7 +325,7 @@ class SearchState:
         error = replay_moves(cluster, outcome.moves, outcome.allocations).error
         error = error or next(inadmissible(cluster, outcome.moves), "")
         if error:
-            raise InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome))
+            raise blamed(InternalError(f"a candidate plan fails its replay: {error}", dump(cluster, outcome)))
 
     def add_bound(self, name: str, bound: int, above: Sequence[tuple[str, int]], source: Source) -> None:
         """Record a bound for the plans that are no worse than some values of the first tiers."""
@@ -337,6 +347,14 @@ class SearchState:
             self.model.add_nogood(result.conflict, result.relaxing, solution)
             return Decoded.EXCLUDED
         value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
+        if custom := custom_tiers(self.problem.cluster):  # further pods may have made such a tier worse
+            value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, order=()))
+            for tier in (t for t in value.tiers if t.name in custom and t.name in solution.goals):
+                if tier.cost > self.incumbent.cost_of_value(tier.name, solution.goals[tier.name]):
+                    raise ExtensionError(
+                        f"tier {tier.name}: the encoder gives {solution.goals[tier.name]} for a plan "
+                        f"whose value is {tier.value}; make them agree"
+                    )
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]
         expected = [self.incumbent.cost_of_value(n, solution.goals[n]) for n in modelled]
@@ -382,7 +400,9 @@ class SearchState:
         """Report the progress of a tier to the caller."""
         if self.progress is not None:
             sense = next(t.sense for t in self.incumbent.valuation.tiers if t.name == tier)
-            self.progress(Progress(tier, sense, incumbent, bound, peek_clock() - self.start))
+            self.progress(
+                Progress(tier, sense, incumbent, reported_bound(tier, bound), peek_clock() - self.start)
+            )
 
     def report_best(self, tier: str) -> None:
         """Report the best plan's value of a tier, and its bound, to the caller."""

@@ -8,6 +8,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
+from ...framework.planning.measures.custom_tiers import (
+    custom_tiers,
+)
 from ...models.progress import ProgressListener, ignore_progress
 from ..bounds.bound import Source
 from ..deadline import OutOfTime, monotonic
@@ -206,5 +209,8 @@ class RoundSearch:
             and (self._arrays.kernel_missing or is_compiling())
         ):
             report([NOT_COMPILED])
+        for name in custom_tiers(self.problem.cluster):
+            if state.is_encoded(name) and not state.has_model and not state.is_proven(name):
+                report([f"tier {name} was not optimised: the round is too large for CP-SAT"])
         for name in state.names:
             state.report_best(name)

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
-from support.container_build import FILE, stages
 from support.docs.import_graph import graph
 from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
@@ -107,12 +106,14 @@ def test_a_damaged_cache_does_not_load_until_it_is_recompiled(tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.skipif("NUMBA_CACHE_DIR" in os.environ, reason="the cache is not in the package")
-def test_container_image_settings_load_a_read_only_cache():
-    """A locator tells Numba where the cache is. Numba's own skip a read-only folder; the image sets one."""
+def test_read_only_installation_loads_its_kernels():
     ensure_compiled(relaxation)
-    name = "NUMBA_CACHE_LOCATOR_CLASSES"
-    assert loads({name: stages(FILE.read_text())[-1].environment[name]}, script=READ_ONLY + LOAD)
-    assert not loads({}, script=READ_ONLY + LOAD)
+    assert loads({}, script=READ_ONLY + LOAD)
+
+
+@pytest.mark.slow
+def test_disabled_jit_means_no_kernel():
+    assert not loads({"NUMBA_DISABLE_JIT": "1"}, compiling=True)
 
 
 @pytest.mark.parametrize("optional", [False, True])
