@@ -269,6 +269,7 @@ def provision(
     group_label : str
         The label with the name of a node's group; the templates' labels by default.
     """
+    from ..instances.node_groups.pool_rules import PoolRules
     from ..instances.what_if.apply import apply_changes
     from ..models.inputs.purchases import MAX_TOTAL_PRICE, in_millionths
     from ..planners.capacity.provision.answer import provision as plan_purchase
@@ -282,8 +283,9 @@ def provision(
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot)
+    pool_rules = PoolRules(catalogue, snapshot)
     answer = plan_purchase(
-        snapshot,
+        pool_rules.with_offered_domains(),
         catalogue,
         apply_changes,
         limit,
@@ -293,7 +295,10 @@ def provision(
         group_label=group_label,
         **progress_arguments(progress),
     )
-    return Advice(with_notes_and_conditions(answer, (*cluster.notes, *notes)))
+    conditions = pool_rules.conditions(answer.purchase.bought)
+    return Advice(
+        with_notes_and_conditions(answer, (*cluster.notes, *notes, *pool_rules.notes()), conditions)
+    )
 
 
 @collecting_errors()
@@ -320,6 +325,7 @@ def consolidate(
     **search
         As in `solve`.
     """
+    from ..instances.node_groups.pool_rules import PoolRules
     from ..instances.what_if.apply import apply_changes
     from ..planners.capacity.consolidate.answer import consolidate as plan_consolidation
 
@@ -328,8 +334,9 @@ def consolidate(
     require_string("group_label", group_label)
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
+    pool_rules = PoolRules(catalogue, snapshot)
     answer = plan_consolidation(
-        snapshot,
+        pool_rules.with_offered_domains(),
         catalogue,
         apply_changes,
         moves,
@@ -338,6 +345,8 @@ def consolidate(
         begin=begin,
         **progress_arguments(progress),
     )
+    conditions = pool_rules.conditions(answer.optimal.bought, answer.optimal.moves)
+    answer = with_notes_and_conditions(answer, pool_rules.notes(), conditions)
     return _applicable_advice(answer, cluster, (*cluster.notes, *notes))
 
 

@@ -94,6 +94,13 @@ class Cluster(Shown):
         notes = (*self.snapshot.notes, QUOTAS_IGNORED)
         return replace(self, snapshot=replace(self.snapshot, quotas=(), ignores_quotas=True, notes=notes))
 
+    def assuming_harmless(self, *names: str) -> Cluster:
+        """Return the cluster without conditions for some unmodelled keys, fields or kinds."""
+        for name in names:
+            require_string("names", name)
+        notes = (*self.snapshot.notes, *(f"assuming that {name} is harmless" for name in names))
+        return Cluster(replace(self.snapshot, harmless=(*self.snapshot.harmless, *names), notes=notes))
+
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each pod: namespace, name, node (None if pending), priority."""
         return frame(

@@ -12,8 +12,9 @@ from ..instances import catalogue, scenarios
 from ..instances.live.cluster import Target, live_snapshot
 from ..instances.notes.missing_kinds import OWNERS, missing_kinds, missing_owners
 from ..instances.scenarios.loader import load_scenario
+from ..models.ecosystem.rules import UnmodelledRules, cause_of
 from ..models.errors import KubestowError
-from ..models.inputs.scenario import Put, Scenario
+from ..models.inputs.scenario import Arrivals, Put, Scenario
 from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
@@ -146,6 +147,12 @@ def _run(
 
 def _conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:
     conditions = conditions_on(scenario.snapshot)
+    actions = [event.action for event in scenario.events]
+    later = [item for action in actions if isinstance(action, Put) for item in action.objects]
+    later += (kind.pod for action in actions if isinstance(action, Arrivals) for kind in action.kinds)
+    reported = {item.cause for item in conditions}
+    causes = map(cause_of, UnmodelledRules(scenario.snapshot, later).all_names())
+    conditions += tuple(VerdictCondition(cause=cause, pods=()) for cause in causes if cause not in reported)
     if scenario.snapshot.quotas:
         cause = "not modelled: preemption by job queues for later jobs, and changes of quotas"
         conditions += (VerdictCondition(cause=cause, pods=()),)

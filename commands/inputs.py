@@ -176,12 +176,19 @@ detected_version_option = click.option(
 gates_option = click.option(
     "--feature-gates", metavar="NAME=false,...", default="", help="Set feature gates, such as Name=false."
 )
+harmless_option = click.option(
+    "--assume-harmless",
+    metavar="NAME",
+    multiple=True,
+    help="Raise no condition for this unmodelled key, field or kind. May be repeated.",
+)
 input_options = options(
     click.option(
         "--now", metavar="TIME", callback=parse_now, help="Time of the round.  [default: newest in the input]"
     ),
     click.option("--expand", is_flag=True, help="Create the missing pods of workloads as pending pods."),
     click.option("--ignore-quotas", is_flag=True, help="Ignore the quotas of Kueue, Volcano and KAI queues."),
+    harmless_option,
     gates_option,
     detected_version_option,
     click.option(
@@ -362,6 +369,8 @@ def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterat
             )
         if cli_options.get("ignore_quotas"):
             cluster = cluster.without_quotas()
+        if harmless := cli_options.get("assume_harmless"):
+            cluster = cluster.assuming_harmless(*harmless)
         write_notes(cluster.name, cluster.notes)
         log_loaded(cluster.snapshot)
         yield weighted(cluster, cli_options.get("weight_by")), time.monotonic() - start

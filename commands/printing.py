@@ -48,7 +48,7 @@ _FORMAT_HELP: Final = {
 
 _INPUT_OPTIONS: Final = frozenset(
     {"live", "context", "kubeconfig", "kinds", "now", "expand", "ignore_quotas", "feature_gates"}
-    | {"kube_version", "scheduler_profiles", "input_format", "format_options"}
+    | {"kube_version", "scheduler_profiles", "input_format", "format_options", "assume_harmless"}
 )
 """The options that change how the input is read, which a suggested next command must repeat."""
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -12,6 +13,7 @@ from .help import Command
 from .inputs import (
     detected_version_option,
     gates_option,
+    harmless_option,
     log_loaded,
     names_or_files,
     write_notes,
@@ -64,6 +66,7 @@ Your own cluster, for a scenario that says `cluster: {{files: [cluster.json]}}`:
     type=click.Path(dir_okay=False),
     help="Write metrics in Prometheus text format.",
 )
+@harmless_option
 @gates_option
 @detected_version_option
 @live_options
@@ -85,6 +88,7 @@ def simulate(
     current cluster.
     """
     from ..api import simulations
+    from ..api.clusters import Cluster
     from ..instances import scenarios
 
     if scenario is None and is_kubectl_plugin():
@@ -98,6 +102,8 @@ def simulate(
     live = target_of(cli_options) if cli_options["live"] else None
     with progress_display() as progress:
         loaded = simulations.read_scenario(name, kube_version, feature_gates, live, progress.watch)
+    cluster = Cluster(loaded.snapshot).assuming_harmless(*cli_options["assume_harmless"])
+    loaded = replace(loaded, snapshot=cluster.snapshot)
     write_notes(loaded.name, loaded.snapshot.notes)
     log_loaded(loaded.snapshot)
     result = simulations.simulate(

@@ -20,7 +20,7 @@ _OPTIONAL: Final = (_DEVICES, ("DeviceTaintRule",), *((kind,) for kind in _GROUP
 def plural_of(kind: str) -> str:
     """Return the usual name of a kind's resource, such as `podgroups` for `PodGroup`."""
     name = kind.lower()
-    if name.endswith("y"):
+    if name.endswith("y") and not name.endswith(("ay", "ey", "oy", "uy")):
         return f"{name[:-1]}ies"
     return f"{name}es" if name[-1] in "sx" else f"{name}s"
 

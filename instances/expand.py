@@ -1,7 +1,7 @@
 """Create the missing pods of controllers, as the controller manager would (`--expand`).
 
-Each of the `SCALABLE_KINDS` gets the pods that are missing; a DaemonSet's pods depend on the nodes and are
-left to the input. A pod's name is the controller's name and a counter, so that runs are repeatable. All
+Each of the `SCALABLE_KINDS` gets the pods that are missing, and a DaemonSet one for each eligible node that
+has none. A pod's name is the controller's name and a counter or node, so that runs are repeatable. All
 missing pods are pending at once, also those of a StatefulSet that would start them one by one.
 
 Sources: kubernetes pkg/controller/{deployment,replicaset,statefulset,job}.
@@ -15,6 +15,7 @@ from typing import NamedTuple
 from ..models.errors import InputError
 from ..models.kubernetes.annotations import COMPLETION_INDEX
 from ..models.kubernetes.controllers import (
+    DaemonSet,
     Deployment,
     Job,
     ReplicaSet,
@@ -22,11 +23,15 @@ from ..models.kubernetes.controllers import (
     ReplicationController,
     StatefulSet,
 )
+from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.label_index import LabelIndex
 from ..models.kubernetes.label_selectors import LabelSelector
 from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS, SCALABLE_KINDS
+from ..models.lifecycle.daemon_sets import daemons_on, eligibility
+from ..models.lifecycle.daemons import target_node
 from ..models.lifecycle.jobs import desired_pods, index_marks, job_labels, starts_pods
 from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, owned_by, owner_key
@@ -41,7 +46,7 @@ from .size_limits import MAX_PODS
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
 
 
-def expand_controllers(objects: Objects) -> None:
+def expand_controllers(objects: Objects, gates: FeatureGates | None = None) -> None:
     """Add to an input the pods that its controllers lack; StatefulSets, with fixed names, go first.
 
     Raises
@@ -52,11 +57,13 @@ def expand_controllers(objects: Objects) -> None:
     expander = _Expander(objects)
     workloads = sorted(_workloads(objects), key=lambda entry: not isinstance(entry[1], StatefulSet))
     expansions = [(file, item, expander.expansion(item)) for file, item in workloads]
+    for file, daemon_set in objects.with_files(DaemonSet):
+        expansions.append((file, daemon_set, expander.of_daemon_set(daemon_set, gates or FeatureGates())))
     total = 0
     for file, item, expansion in expansions:
         total += max(0, expansion.missing)
         if total > MAX_PODS:
-            field = BUILT_IN_KINDS[item.kind].pod_sets[0].count[0]
+            field = BUILT_IN_KINDS[item.kind].pod_sets[0].count[0] if item.kind in SCALABLE_KINDS else "spec"
             message = f"would bring --expand to {total} pods; the limit is {MAX_PODS}"
             raise InputError(file, f"{item.kind} {item.key}", field, message)
     for file, item, expansion in expansions:
@@ -153,6 +160,20 @@ class _Expander:
             case ReplicaSet() | ReplicationController():
                 return self._of_replica_set(item)
         return _Expansion(0)
+
+    def of_daemon_set(self, item: DaemonSet, gates: FeatureGates) -> _Expansion:
+        """Count the eligible nodes that have no pod of a DaemonSet."""
+        if item.metadata.deletion_timestamp:
+            return _Expansion(0)
+        served = {target_node(pod) for pod in self._pods[item.kind, item.key] if not pod.is_terminal}
+        nodes = [
+            node
+            for node in self._objects.of(Node)
+            if node.name not in served
+            and self._is_unused(item, node.name)
+            and eligibility(item, node, gates).should_schedule
+        ]
+        return _Expansion(len(nodes), (pod for node in nodes for pod in daemons_on(node, [item], gates)))
 
     def _active(self, owner: KubeObject, selector: LabelSelector | None = None) -> int:
         """Return how many pods count for a controller: its own, and those without one that it would adopt."""

@@ -51,7 +51,7 @@ def load_snapshot(
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default. Without a zone it is UTC.
     expand : bool
-        Whether Deployments, ReplicaSets, StatefulSets and Jobs get the pods that they lack, as pending ones,
+        Whether workloads, such as Deployments and DaemonSets, get the pods that they lack, as pending ones,
         and pending pods the claims that they lack.
     feature_gates : FeatureGates, optional
         Which features are on; all by default.
@@ -131,7 +131,7 @@ def _assemble(
     """Build the snapshot: resolve priorities and budgets, create missing pods, and translate gangs."""
     existing = len(objects.of(Pod))  # expansion appends its pods after these
     if expand:
-        expand_controllers(objects)
+        expand_controllers(objects, feature_gates)
     if now is None:
         now = objects.timestamps.newest
     elif now.tzinfo is None:

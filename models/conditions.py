@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from .kubernetes.annotations import UNMODELLED_MARKS
+from .ecosystem.rules import UnmodelledRules, cause_of, is_declared_harmless
 from .kubernetes.config import KubeSchedulerConfiguration
 from .kubernetes.kube_version import KubeVersion
 from .kubernetes.queueing import UNQUEUED, Caveat
@@ -21,33 +21,34 @@ if TYPE_CHECKING:
     from .kubernetes.pod import Pod
     from .snapshot import Snapshot
 
-SCHEDULING_KINDS: Final = ("ElasticQuota", "NodeResourceTopology", "Queue", "Reservation")
-"""Kinds that affect some scheduler, but that kubestow does not read."""
-
 
 def conditions_of(
-    snapshot: Snapshot, verdicts: Iterable[tuple[Pod, bool | None]]
+    snapshot: Snapshot, verdicts: Iterable[tuple[Pod, bool | None]], victims: Iterable[Pod] = ()
 ) -> tuple[VerdictCondition, ...]:
     """Return the unmodelled causes that could overturn some verdicts, each with its pods.
 
-    A verdict is a pod and whether it is placed, or None if the result has both outcomes for it.
+    A verdict is a pod and whether it is placed, or None if the result has both outcomes for it. The
+    unmodelled rules of `victims` count too, because they might forbid the eviction.
     """
     by_scheduler = _caveats_by_scheduler(snapshot)
     gated_peers = peers_of_gated_members(snapshot)
+    rules = UnmodelledRules(snapshot)
     pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
     for pod, placed in verdicts:
-        scheduler, metadata = pod.spec.scheduler_name, pod.metadata
+        scheduler = pod.spec.scheduler_name
         caveats = [*(pod.spec.queueing or UNQUEUED).caveats, *by_scheduler.get(scheduler, ())]
         if scheduler not in by_scheduler:
             caveats.append(Caveat(f"not modelled: the scheduler {scheduler}; see --scheduler-profile"))
-        marks = UNMODELLED_MARKS.intersection((*metadata.annotations, *metadata.labels))
-        caveats += [Caveat(f"not modelled: {key}") for key in sorted(marks)]
+        caveats += [Caveat(cause_of(name)) for name in rules.names(pod)]
         if pod.key in gated_peers:
             caveats.append(Caveat(GATED_MEMBER, "placed"))
         actual_verdict = "placed" if placed else "pending"
         for cause, affected_verdict in caveats:
             if placed is None or affected_verdict in ("any", actual_verdict):
                 pods_by_cause.setdefault(cause, {})[pod.key] = None
+    for pod in victims:
+        for name in rules.names(pod):
+            pods_by_cause.setdefault(cause_of(name), {})[pod.key] = None
     return tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods_by_cause.items())
 
 
@@ -55,12 +56,13 @@ def _caveats_by_scheduler(snapshot: Snapshot) -> dict[str, list[Caveat]]:
     """Return the caveats that apply to all pods of each profile, by its scheduler name."""
     profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     general = [
-        Caveat(f"not modelled: {kind} objects") for kind in SCHEDULING_KINDS if kind in snapshot.ignored
-    ]
-    general += [
         Caveat(f"not modelled: the feature gate {gate}") for gate in sorted(snapshot.feature_gates.unmodelled)
     ]
-    general += map(Caveat, snapshot.unmodelled)
+    general += [
+        Caveat(cause)
+        for cause in snapshot.unmodelled
+        if not is_declared_harmless(cause.split()[-1], snapshot)
+    ]
     return {
         profile.scheduler_name: [
             *general,

@@ -77,6 +77,8 @@ class Snapshot:
         Warnings about the input, such as unknown fields.
     unmodelled : tuple of str
         Fields of the input that could change the verdict on any pod, but are not read.
+    harmless : tuple of str
+        Patterns of the unmodelled keys, fields and kinds that the user declared harmless.
     asked : tuple of str
         Keys of pending pods that take precedence: the first tier is whether any of them is placed. Empty in
         an ordinary round.
@@ -102,6 +104,7 @@ class Snapshot:
     ignored: Mapping[str, int] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
     unmodelled: tuple[str, ...] = ()
+    harmless: tuple[str, ...] = ()
     asked: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
     expanded: frozenset[str] = field(default=frozenset(), compare=False, kw_only=True)

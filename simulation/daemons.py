@@ -9,47 +9,21 @@ only to new pods.
 Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_util.go.
 """
 
-from collections.abc import Iterable
-from typing import Final, NamedTuple
+from typing import Final
 
-from ..framework.index.taints import first_untolerated
-from ..framework.queue.node_check import selects
 from ..models.inputs.scenario import Put, Scenario
 from ..models.kubernetes.controllers import DaemonSet
-from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
-from ..models.kubernetes.pod import Pod, PodSpec, Toleration, TolerationEffect
-from ..models.lifecycle.daemons import pinned_to, target_node
-from ..models.lifecycle.pod_factory import from_template
+from ..models.kubernetes.pod import Pod
+from ..models.lifecycle.daemon_sets import daemon_spec, daemons_on, eligibility
+from ..models.lifecycle.daemons import target_node
 from .agenda import LATE
 from .disruptions import Disruptions
 from .owned_pods import OwnedPods, WorkloadKey
 from .world import World
 
 _KIND: Final = "DaemonSet"
-
-
-def _tolerate(condition: str, effect: TolerationEffect) -> Toleration:
-    return Toleration(key=f"node.kubernetes.io/{condition}", operator="Exists", effect=effect)
-
-
-_TOLERATIONS: Final = (
-    _tolerate("not-ready", "NoExecute"),
-    _tolerate("unreachable", "NoExecute"),
-    _tolerate("disk-pressure", "NoSchedule"),
-    _tolerate("memory-pressure", "NoSchedule"),
-    _tolerate("pid-pressure", "NoSchedule"),
-    _tolerate("unschedulable", "NoSchedule"),
-)
-_HOST_NETWORK_TOLERATION: Final = _tolerate("network-unavailable", "NoSchedule")
-
-
-class _Eligibility(NamedTuple):
-    """Whether a node gets a new pod of a DaemonSet, and whether an existing one stays."""
-
-    should_schedule: bool
-    should_keep: bool
 
 
 class Daemons:
@@ -162,10 +136,10 @@ class Daemons:
 
     def _reconcile(self, item: DaemonSet, node: Node) -> None:
         """Create a set's missing pod on a node, or delete the pods that should not be there."""
-        should_schedule, should_keep = _eligibility(item, node, self._world.gates)
+        should_schedule, should_keep = eligibility(item, node, self._world.gates)
         pods = self._pods(item, node.name)
         if should_schedule and not pods:
-            spec = _spec(item, node)
+            spec = daemon_spec(item, node)
             update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
             self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
             return
@@ -186,47 +160,3 @@ def _has_daemon_sets(scenario: Scenario) -> bool:
     puts = (event.action.objects for event in scenario.events if isinstance(event.action, Put))
     added = (item for objects in puts for item in objects)
     return bool(scenario.snapshot.daemon_sets) or any(isinstance(item, DaemonSet) for item in added)
-
-
-def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> list[Pod]:
-    """Return the pods that DaemonSets create for a new node, before admission and scheduling.
-
-    Parameters
-    ----------
-    node : Node
-        A node without pods.
-    sets : iterable of DaemonSet
-    gates : FeatureGates
-    """
-    return [
-        from_template(
-            item,
-            item.spec.template.model_copy(update={"spec": _spec(item, node)}),
-            f"{item.name}-{node.name}",
-        )
-        for item in sets
-        if _eligibility(item, node, gates).should_schedule
-    ]
-
-
-def _spec(item: DaemonSet, node: Node) -> PodSpec:
-    """Return the spec of a set's pod for a node, with its node affinity and the daemon tolerations."""
-    spec = pinned_to(Pod(spec=item.spec.template.spec), node.name).spec
-    implicit = (*_TOLERATIONS, *((_HOST_NETWORK_TOLERATION,) if spec.host_network else ()))
-    tolerations = (*spec.tolerations, *(each for each in implicit if each not in spec.tolerations))
-    return spec.model_copy(update={"tolerations": tolerations})
-
-
-def _eligibility(item: DaemonSet, node: Node, gates: FeatureGates) -> _Eligibility:
-    template = item.spec.template
-    matches_node_labels = selects(Pod(metadata=template.metadata, spec=template.spec), node)
-    if not matches_node_labels:
-        return _Eligibility(should_schedule=False, should_keep=False)
-    if template.spec.node_name not in (None, "", node.name):
-        return _Eligibility(should_schedule=False, should_keep=False)
-    tolerations = _spec(item, node).tolerations
-    evicting = [taint for taint in node.spec.taints if taint.effect == "NoExecute"]
-    return _Eligibility(
-        should_schedule=first_untolerated(node.spec.taints, tolerations, gates) is None,
-        should_keep=first_untolerated(evicting, tolerations, gates) is None,
-    )

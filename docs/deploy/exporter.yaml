@@ -84,7 +84,13 @@ rules:
   resources: [sparkapplications]
   verbs: [list]
 - apiGroups: ["karpenter.sh"]
-  resources: [nodepools]
+  resources: [nodepools, nodeoverlays]
+  verbs: [list]
+- apiGroups: ["autoscaling.x-k8s.io"]
+  resources: [capacitybuffers]
+  verbs: [list]
+- apiGroups: ["shard.volcano.sh"]
+  resources: [nodeshards]
   verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -10,6 +10,7 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import held_requests, in_units, pod_requests
+from ...models.node_matching import selects
 from ..events.objects import ObjectStore
 from ..index.ports import conflict, host_ports
 from ..index.taints import tolerates
@@ -41,13 +42,3 @@ def _has_room(pod: Pod, node: Node, pods: list[Pod], gates: FeatureGates) -> boo
         not amount or amount <= allocatable.get(name, 0) - used[name]
         for name, amount in pod_requests(pod).items()
     )
-
-
-def selects(pod: Pod, node: Node) -> bool:
-    """Whether a node satisfies a pod's nodeSelector and its required node affinity."""
-    labels = node.metadata.labels
-    if any(labels.get(key) != value for key, value in pod.spec.node_selector.items()):
-        return False
-    affinity = pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
-    return required is None or required.matches(labels, node.name)

@@ -106,6 +106,10 @@ class Pseudonyms:
             previous_head, _, previous_tail = previous
             self.preserve((text, head, tail, previous_head, previous_tail))
 
+    def is_composite(self, text: str) -> bool:
+        """Whether `define_composite` was called for a string."""
+        return text in self._components
+
     def strings_in(self, category: str) -> list[str]:
         """Return the collected strings whose category, among the shared ones, is this one."""
         return [text for text, text_category in self._category.items() if text_category == category]

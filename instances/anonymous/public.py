@@ -6,7 +6,7 @@ Labels are listed by their whole names, not by domain, because anyone can create
 from typing import Final
 
 from ...models.kubernetes import coscheduling, gpu_sharing, kai, karpenter, kueue, volcano
-from ...models.kubernetes.annotations import GANG_NAMES, UNMODELLED_MARKS
+from ...models.kubernetes.annotations import GANG_NAMES
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
 
 _KEYS_BY_PREFIX: Final = {
@@ -30,7 +30,7 @@ _KEYS_BY_PREFIX: Final = {
 KEYS: Final = frozenset(
     prefix + name for prefix, names in _KEYS_BY_PREFIX.items() for name in names.split()
 ) | {
-    *(*GANG_NAMES, *UNMODELLED_MARKS, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
+    *(*GANG_NAMES, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
     *(volcano.PARTITION, volcano.PREEMPTABLE, kai.SUBGROUP, kai.QUEUE, kai.NODE_POOL, karpenter.NODE_POOL),
     *(kai.PRIORITY_CLASS, gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
     *(label for row in WORKLOAD_KINDS for label in (row.name_label, row.unit_label) if label),

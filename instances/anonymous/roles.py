@@ -188,7 +188,6 @@ _ROLES: Final = {
     "NetworkTopology": "highestTierName=name",
     "SubGroupPolicy": "name=name matchLabelKeys=key",
     "VolcanoGroupSpec": "minTaskMember=named queue=name priorityClassName=priority",
-    "TaskDependencies": "name=name",
     "LifecyclePolicy": "action=enum event=enum events=enum",
     "VolcanoTask": "name=name",
     "VolcanoJobSpec": "queue=name schedulerName=scheduler priorityClassName=priority",
@@ -199,7 +198,8 @@ _ROLES: Final = {
     "KaiConstraint": "topology=name requiredTopologyLevel=key preferredTopologyLevel=key",
     "KaiSubGroup": "name=name parent=name",
     "KaiGroupSpec": "queue=name priorityClassName=priority",
-    "CustomPodSet": "name=name",
+    "CustomPodSet": "name=name templatePath=name groupName=name podAnnotations=annotations",
+    "UnmodelledKindSpec": "kind=keep group=project_group",
     "PodSetPaths": (
         "each=drop name=drop namePath=drop template=drop count=drop atMost=drop minReplicas=drop "
         "maxReplicas=drop suspend=drop"

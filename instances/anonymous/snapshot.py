@@ -10,11 +10,13 @@ from typing import Any, Final
 
 import orjson
 
+from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.gpu_sharing import HAMI_SCHEDULER
 from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.kueue import GATES
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
 from ...models.progress import ProgressListener, ignore_progress
+from ..parsing.recognition import is_stored
 from .pseudonyms import Pseudonyms, ordinal
 from .strings import KNOWN_DRIVERS, STANDARD_ATTRIBUTES, StringRewriter
 from .walk import rewritten
@@ -40,6 +42,7 @@ class Anonymiser:
         )
         self._rewriter = StringRewriter(self._pseudonyms)
         self._stateful_sets: list[tuple[str, tuple[str, ...]]] = []  # each with its claim templates' names
+        self._operator_names: dict[str, tuple[str, str, str]] = {}  # each with its head, separator and tail
         self._deployments: set[str] = set()
         self._replica_sets: set[str] = set()
 
@@ -50,11 +53,14 @@ class Anonymiser:
             return
         rewritten(self._rewriter, model, raw)  # in this pass, rewriting only collects the strings
         self._record_composite_names(raw)
+        if model is CustomWorkload:
+            self._record_operator_names(raw)
 
     def finish_collection(self) -> None:
         """End the collection pass, and assign the pseudonyms."""
         self._define_stateful_set_names()
         self._define_replica_set_names()
+        self._define_operator_names()
         self._note_preserved_names()
         self._pseudonyms.assign()
 
@@ -85,6 +91,34 @@ class Anonymiser:
             if deployment in self._deployments:
                 self._pseudonyms.collect("suffix", template_hash)
                 self._pseudonyms.define_composite(name, head=deployment, separator="-", tail=template_hash)
+
+    def _define_operator_names(self) -> None:
+        """Derive the pseudonyms of the Jobs and claims of operators' workloads, with up to two ordinals."""
+        # A name that is composed already stays so, because one with two compositions would be kept.
+        for name, (head, separator, tail) in self._operator_names.items():
+            if not self._pseudonyms.is_composite(name):
+                self._pseudonyms.define_composite(name, head=head, separator=separator, tail=tail)
+        for name in (*self._pseudonyms.strings_in("name"), *self._pseudonyms.strings_in("value")):
+            parts = (
+                ordinal(name) if self._operator_names and not self._pseudonyms.is_composite(name) else None
+            )
+            if parts and parts[0] not in self._operator_names:
+                parts = ordinal(parts[0])
+            if parts and (head := parts[0]) in self._operator_names:
+                self._pseudonyms.define_composite(name, head=head, separator=name[len(head) :], tail="")
+
+    def _record_operator_names(self, raw: Mapping[str, Any]) -> None:
+        meta = _map(raw, "metadata")
+        if is_stored(raw) and not _map(raw, "spec").get("suspend"):  # it has its pods already
+            return
+        name, namespace = str(meta.get("name", "")), str(meta.get("namespace") or "default")
+        for pod_set in _maps(_map(raw, "spec"), "reducedPodSets"):
+            claims = (*_maps(pod_set, "sharedClaims"), *_maps(pod_set, "volumeClaimTemplates"))
+            composites = [(str(_map(claim, "metadata").get("name") or ""), "-", name) for claim in claims]
+            if raw.get("kind") == "JobSet":
+                job = (name, "-", str(pod_set.get("name")))
+                composites += [job, (namespace, "_", "".join(job))]
+            self._operator_names |= {"".join(parts): parts for parts in composites}
 
     def _note_preserved_names(self) -> None:
         """Keep the strings whose spelling a device selector inspects, and report all names that stay."""

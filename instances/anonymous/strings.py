@@ -15,13 +15,15 @@ from typing import TYPE_CHECKING, Any, Final
 
 import orjson
 
-from ...models.kubernetes import gpu_sharing, kai
+from ...models.ecosystem.projects import is_project_group, key_support
+from ...models.kubernetes import gpu_sharing, jobset, kai, lws
 from ...models.kubernetes.annotations import (
     BETA_CLASS,
     BETA_IS_DEFAULT_CLASS,
     COMPLETION_INDEX,
     DELETION_COST,
     DO_NOT_DISRUPT,
+    EXCLUSIVE_LEVELS,
     EXTENDED_RESOURCE_CLAIM,
     GANG_COUNTS,
     GANG_LEVELS,
@@ -30,21 +32,25 @@ from ...models.kubernetes.annotations import (
     IS_DEFAULT_CLASS,
     MIGRATED_PLUGINS,
     MIRROR,
-    READ_ANNOTATIONS,
+    NAMESPACE_NODE_SELECTOR,
     REVISION,
     RUNS_FOR,
     SAFE_LOCAL_VOLUMES,
     SAFE_TO_EVICT,
     SCALE_DOWN_DISABLED,
     SELECTED_NODE,
+    UNMODELLED,
 )
 from ...models.kubernetes.images import normalized
 from ...models.kubernetes.kinds import API_GROUPS, CUSTOM_KINDS, KINDS
 from ...models.kubernetes.kube_version import minor_of
-from ...models.kubernetes.kueue import SLICE_LAYERS, UNCONSTRAINED, SliceLayer
+from ...models.kubernetes.kueue import GATED_BY, SLICE_LAYERS, UNCONSTRAINED, SliceLayer
 from ...models.kubernetes.label_selectors import int64
+from ...models.kubernetes.requests import is_extended_resource
 from ...models.kubernetes.volcano import PREEMPTABLE, PREEMPTABLE_VALUES, RegexMatch
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
+from ...models.lifecycle.admission_plugins import parse_node_selector
+from ..parsing.field_pruning import saved_annotations
 from . import public
 from .cel import CelSelector
 
@@ -95,13 +101,16 @@ _OBJECT_COUNT_QUOTA: Final = re.compile(
     r"(count/)?(pods|persistentvolumeclaims|resourceclaims\.resource\.k8s\.io)|devices"
 )
 _CLASS_QUOTA: Final = re.compile(r"(.+)(\.(?:storageclass\.storage|deviceclass\.resource)\.k8s\.io/)(.+)")
+_CONTAINER_IN_KEY: Final = re.compile(r"(?<=^nvidia\.com/container\.)[^.]+")
+_FIELD_NAME: Final = re.compile(r"[A-Z]\w*\.spec\.[\w.]+")
+_NUMBER_WITH_UNITS: Final = re.compile(r"([\d.]+([KMGT]i?|k|h|[mun]?s|m))+|[-+:.\dTZe]+")  # or a time
 _EBS: Final = re.compile(r"vol-[^/]*")
 _SYSTEM_CLASSES: Final = ("system-cluster-critical", "system-node-critical")
 
 
 def well_known(key: str) -> bool:
-    """Whether a label or taint key is defined by Kubernetes itself."""
-    return key in public.KEYS
+    """Whether a label or taint key is defined by Kubernetes, or belongs to a project with a support table."""
+    return key in public.KEYS or key_support(key) is not None
 
 
 class StringRewriter:
@@ -117,10 +126,11 @@ class StringRewriter:
     """
 
     def __init__(self, pseudonyms: Pseudonyms) -> None:
-        self.numeric_keys: set[str] = {gpu_sharing.CARD_MEMORY}
+        self.numeric_keys: set[str] = {gpu_sharing.CARD_MEMORY, *jobset.NUMERIC_LABELS, *lws.NUMERIC_LABELS}
         self.string_inspecting_selectors: dict[str, None] = {}
         self._pseudonyms = pseudonyms
         self._pseudonym = pseudonyms.collect_or_get
+        self._extended_resources: set[str] = set()
         self._words_in_selectors: set[str] = set()  # attribute names that CEL mentions have to stay
         self._string_rewriters: dict[str, Callable[[str], str]] = {
             "enum": lambda text: (
@@ -130,6 +140,7 @@ class StringRewriter:
             "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
             "node_pattern": self._node_pattern,
             "group": self._group,
+            "project_group": lambda text: text if is_project_group(text) else self._group(text),
             "kind": self._kind,
             "condition": lambda text: text if text in _CONDITIONS else self._pseudonym("name", text),
             "pod_image": lambda text: self._pseudonym("image", normalized(text)) if text else text,
@@ -180,6 +191,10 @@ class StringRewriter:
             return text
         if key == PREEMPTABLE and text in ("true", "false"):
             return text
+        if key == kai.PREEMPTIBILITY and text in kai.PREEMPTIBILITIES:
+            return text
+        if (support := key_support(key)) and text in support.neutral:
+            return text
         if key == kai.PRIORITY_CLASS:
             return self._priority(text)
         if _ZONES.fullmatch(key) and well_known(key):
@@ -190,6 +205,8 @@ class StringRewriter:
         """Return the new key of a label or taint; well-known keys are kept."""
         if well_known(key):
             return key
+        if key in self._extended_resources:  # admission tolerates the taint that is named after a resource
+            return self._resource(key)
         domain, _, name = key.rpartition("/")
         if domain in _PRESERVED_DOMAINS or domain == gpu_sharing.KAI_CARD:
             return f"{domain}/{self._pseudonym('key', name)}"
@@ -244,6 +261,8 @@ class StringRewriter:
         """Anonymise a resource name, unless it is a public one such as cpu."""
         if name.startswith(_CLASS_RESOURCE):
             return _CLASS_RESOURCE + self._pseudonym("name", name.removeprefix(_CLASS_RESOURCE))
+        if is_extended_resource(name):
+            self._extended_resources.add(name)
         if re.fullmatch(public.RESOURCES, name):
             return name
         # The prefixes decide whether the scheduler counts a resource, and whether it is an extended one.
@@ -310,13 +329,18 @@ class StringRewriter:
 
     def _annotations(self, annotations: dict[str, Any]) -> dict[str, Any]:
         return {
-            key: self._annotation(key, text) for key, text in annotations.items() if key in READ_ANNOTATIONS
+            _CONTAINER_IN_KEY.sub(lambda name: self._pseudonym("name", name[0]), key): self._annotation(
+                key, text
+            )
+            for key, text in saved_annotations(annotations).items()
         }
 
     def _gpu_annotation(self, key: str, text: str) -> str | None:
         """Return an annotation about shared GPUs with other card ids; None for any other annotation."""
         if key in gpu_sharing.KAI_MARKS:
             return text if re.fullmatch(gpu_sharing.KAI_FRACTION_PATTERN, text) else ""
+        if key == gpu_sharing.HAMI_CORDON:
+            return ",".join(self._pseudonym("uid", card.strip()) for card in text.split(","))
         for plugin in gpu_sharing.PLUGINS:
             if key == plugin.allocated:
                 holdings = gpu_sharing.read_holdings(text)
@@ -342,11 +366,19 @@ class StringRewriter:
             return shared
         if key == SELECTED_NODE:
             return self._pseudonym("node", text)
-        if key in GANG_LEVELS:
+        if key == UNMODELLED:
+            return " ".join(name for name in text.split() if _FIELD_NAME.fullmatch(name) or key_support(name))
+        if key in (kai.PREEMPTION_DELAY, kai.LAST_EVICTION) or gpu_sharing.KAI_CONTAINER_MEMORY.fullmatch(
+            key
+        ):
+            return text if _NUMBER_WITH_UNITS.fullmatch(text) else ""
+        if key == NAMESPACE_NODE_SELECTOR:
+            return ",".join(map("=".join, self.rewritten("labels", parse_node_selector(text)).items()))
+        if key in GANG_LEVELS or key in EXCLUSIVE_LEVELS:
             return self.key(text)
         if key == SLICE_LAYERS:
             return self._slice_layers(text)
-        if key == BETA_CLASS or key in GANG_NAMES:
+        if key in (BETA_CLASS, GATED_BY) or key in GANG_NAMES:
             return self._pseudonym("name", text)
         if key == MIRROR:
             return self._pseudonym("uid", text)
@@ -358,7 +390,7 @@ class StringRewriter:
             return text
         if key == PREEMPTABLE:
             return text if text in PREEMPTABLE_VALUES else "false"
-        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, UNCONSTRAINED):
+        if key in (SAFE_TO_EVICT, DO_NOT_DISRUPT, SCALE_DOWN_DISABLED, UNCONSTRAINED, kai.SKIP_GROUPER):
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)

@@ -18,5 +18,3 @@ def translate(translation: Translation) -> None:
             )
             continue
         translation.add("Coscheduling", Gang(group.name, group.spec.min_member, pods))
-        if group.spec.min_resources:
-            translation.caveat("not modelled: minResources of coscheduling PodGroups", pods)

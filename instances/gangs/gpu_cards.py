@@ -33,12 +33,14 @@ def driver_of(system: str) -> str:
 
 
 def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
-    """Return the system that shares a node's GPUs, and its healthy cards; may raise InputError.
+    """Return the system that shares a node's GPUs, and its usable cards; may raise InputError.
 
     KAI has no annotation on nodes, so it is the system of every node without a HAMi or Volcano annotation.
     """
     system, cards = _all_cards(node, file)
-    return system, [card for card in cards if card.healthy][:_MAX_CARDS]
+    cordon = node.metadata.annotations.get(gpu_sharing.HAMI_CORDON, "")
+    cordoned = set(map(str.strip, cordon.split(","))) if system == gpu_sharing.HAMI.name else set()
+    return system, [card for card in cards if card.healthy and card.id not in cordoned][:_MAX_CARDS]
 
 
 def _all_cards(node: Node, file: str) -> tuple[str, list[Card]]:

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import re
 from fractions import Fraction
+from math import ceil
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes import gpu_sharing
+from ...models.kubernetes.quantity import parse_quantity
 from ...models.kubernetes.requests import in_units, pod_requests
 from .translation import annotation_or_label
 
@@ -47,9 +49,12 @@ def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
     fraction, memory = (
         annotation_or_label(pod, key) for key in (gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY)
     )
-    if not (fraction or memory):
+    container_memory = _container_memory(translation, pod)
+    if not (fraction or memory or container_memory):
         return None
     cards = translation.read_count(pod, gpu_sharing.KAI_DEVICES) or 1
+    if container_memory and not fraction:
+        return Share(cards, container_memory)
     if memory and not fraction and re.fullmatch(r"[1-9][0-9]{0,8}", memory):
         return Share(cards, int(memory))
     if re.fullmatch(gpu_sharing.KAI_FRACTION_PATTERN, fraction) and 0 < Fraction(fraction) <= 1:
@@ -62,6 +67,27 @@ def kai_fraction(translation: Translation, pod: Pod) -> Share | None:
     raise translation.error(
         pod, f"metadata.annotations[{key}]", f"must be {expected}, not {fraction or memory!r}"
     )
+
+
+def _container_memory(translation: Translation, pod: Pod) -> int:
+    """Return the MiB that KAI's per-container annotations request. A request defaults to the limit."""
+    matches = filter(None, map(gpu_sharing.KAI_CONTAINER_MEMORY.fullmatch, pod.metadata.annotations))
+    by_container: dict[str, int] = {}
+    for match in matches:
+        key, container, bound = match[0], match[1], match[2]
+        text = pod.metadata.annotations[key]
+        try:
+            memory = ceil(parse_quantity(text) / 2**20)
+        except ValueError:
+            memory = 0
+        if not 0 < memory < 2**31:
+            message = f"must be a positive amount of memory, such as 4Gi, not {text!r}"
+            raise translation.error(pod, f"metadata.annotations[{key}]", message)
+        if bound == "request" or container not in by_container:
+            by_container[container] = memory
+    if len(by_container) > 1:
+        translation.caveat("approximated: the GPU memory of a pod's containers is on one card", [pod])
+    return sum(by_container.values())
 
 
 def whole_cards(pod: Pod) -> list[Share]:

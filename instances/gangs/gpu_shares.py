@@ -6,13 +6,14 @@ recorded in a pod's annotation.
 
 Each card becomes a DRA device (`gpu_cards`), and each share a request in the pod's claim. A running pod's
 claim is allocated to the cards that its annotations or labels name, or else to the first with enough memory.
-A share of an unhealthy card is charged to no card.
+A share of an unhealthy or cordoned card is charged to no card.
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from functools import cached_property
 from itertools import repeat, zip_longest
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -20,11 +21,13 @@ from ...models.kubernetes import gpu_sharing
 from ...models.kubernetes.gpu_sharing import HAMI, SHARE_CLAIM, VOLCANO, Card
 from ...models.kubernetes.meta import ObjectMeta
 from ...models.kubernetes.pod import PodResourceClaim, PodResourceClaimStatus
+from ...models.kubernetes.queueing import ALL_PRIORITIES
 from ...models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
 from ...models.lifecycle.new_claims import device_claim
 from ...models.lifecycle.owners import stable_uid
 from .gpu_cards import KAI, cards_of, device_class, driver_of, with_cards
 from .gpu_demands import Share, kai_fraction, plugin_shares, whole_cards
+from .hami_quotas import add_namespace_quotas
 from .translation import annotation_or_label
 
 if TYPE_CHECKING:
@@ -46,6 +49,7 @@ def translate(translation: Translation) -> None:
     """Give the nodes that share GPUs their cards, and each pod that uses them a claim."""
     snapshot = translation.snapshot
     has_fractions = bool(translation.pods_by_reference(gpu_sharing.KAI_FRACTION, gpu_sharing.KAI_MEMORY))
+    has_fractions |= any(map(gpu_sharing.KAI_CONTAINER_MEMORY.fullmatch, translation.metadata_keys))
     cards_annotations = [plugin.cards_annotation for plugin in gpu_sharing.PLUGINS]
     class_names = {item.name for item in snapshot.device_classes}
     uses_kai = has_fractions or driver_of(KAI) in class_names
@@ -54,7 +58,7 @@ def translate(translation: Translation) -> None:
     ):
         return
     cards = {node.name: _NodeCards(*cards_of(node, snapshot.name)) for node in snapshot.nodes}
-    systems = {system for system, node_cards in cards.values() if node_cards and system != KAI}
+    systems = {system for system, _ in cards.values() if system != KAI}
     if uses_kai:
         systems.add(KAI)
     classes = [device_class(system) for system in sorted(systems) if driver_of(system) not in class_names]
@@ -64,6 +68,10 @@ def translate(translation: Translation) -> None:
     for pod in sorted(translation.pods, key=lambda pod: not _card_names(pod)):
         if all(entry.name != SHARE_CLAIM for entry in pod.spec.resource_claims):
             claims.add(pod)
+    if HAMI.name in systems:
+        hami_pods = (pod for pod in translation.pods if claims.system_and_shares(pod)[0] == HAMI.name)
+        add_namespace_quotas(translation, hami_pods, claims.card_sizes[HAMI.name])
+    claims.warn_of_closed_cards()
     templates = {item.key: item for item in (*snapshot.resource_claim_templates, *claims.templates.values())}
     translation.snapshot = replace(
         snapshot,
@@ -90,12 +98,19 @@ class _ClaimBuilder:
         self._translation, self._nodes, self._systems = translation, nodes, systems
         all_cards = [(node.system, card) for node in nodes.values() for card in node.cards]
         # By system, the distinct memory sizes of its cards.
-        self._card_sizes = {
+        self.card_sizes = {
             system: sorted({card.memory for its_system, card in all_cards if its_system == system})
             for system in systems
         }
         self._no_kai_cards = all(system != KAI for system, _ in all_cards)
         self._systems_with_mig = {system for system, card in all_cards if card.is_mig}
+        # All cores make a share exclusive only on a card whose cores are not scaled.
+        self._systems_with_scaled_cores = {system for system, card in all_cards if card.cores != 100}
+        self._used_cores: Counter[tuple[str, int]] = Counter()
+        self._used_slots: Counter[tuple[str, int]] = Counter()
+        self._closes_shared_card = False
+        self._pending: list[Pod] = []  # with a share from a device plugin
+        self._lowest_running_priority = ALL_PRIORITIES
         self._card_indexes = {
             name: {card.id: k for k, card in enumerate(node.cards)} for name, node in nodes.items()
         }
@@ -104,7 +119,7 @@ class _ClaimBuilder:
         self.templates: dict[tuple[object, ...], ResourceClaimTemplate] = {}
         self.claims: list[ResourceClaim] = []
 
-    def _system_and_shares(self, pod: Pod) -> tuple[str, list[Share]]:
+    def system_and_shares(self, pod: Pod) -> tuple[str, list[Share]]:
         """Return the system that serves a pod, and its shares."""
         if fraction := kai_fraction(self._translation, pod):
             return KAI, [fraction]
@@ -132,7 +147,7 @@ class _ClaimBuilder:
 
     def add(self, pod: Pod) -> None:
         """Give a pod a claim for its shares, if it has any; a running pod's claim is allocated."""
-        system, shares = self._system_and_shares(pod)
+        system, shares = self.system_and_shares(pod)
         if not shares:
             return
         translation = self._translation
@@ -152,6 +167,18 @@ class _ClaimBuilder:
             translation.schedulers.add(gpu_sharing.HAMI_SCHEDULER)
         if system in self._systems_with_mig:
             translation.caveat("not modelled: the MIG geometries of shared GPUs", [pod])
+        if system in self._systems_with_scaled_cores and any(share.cores == 100 for share in shares):
+            translation.caveat("not modelled: exclusive use of GPUs whose cores are scaled", [pod], "placed")
+        if system != KAI and pod.spec.node_name:
+            self._lowest_running_priority = min(self._lowest_running_priority, pod.priority)
+        elif system != KAI:
+            self._pending.append(pod)
+
+    def warn_of_closed_cards(self) -> None:
+        """Add a caveat to possible preemptors if a card opens only when one of its several pods leaves."""
+        if self._closes_shared_card:
+            pods = (pod for pod in self._pending if pod.priority > self._lowest_running_priority)
+            self._translation.caveat("approximated: preemption on a GPU without free cores", pods)
 
     def _template(self, namespace: str, system: str, shares: tuple[Share, ...]) -> ResourceClaimTemplate:
         """Return the claim template for some shares, which pods with equal shares have in common."""
@@ -168,7 +195,7 @@ class _ClaimBuilder:
 
     def _depends_on_size(self, system: str, share: Share) -> bool:
         """Whether a share's amount depends on the card, so that each size needs an alternative."""
-        return not share.memory and share.fraction < 1 and len(self._card_sizes[system]) > 1
+        return not share.memory and share.fraction < 1 and len(self.card_sizes[system]) > 1
 
     def _request(self, name: str, system: str, share: Share) -> dict[str, Any]:
         """Return the DRA request for a share, with one alternative per card size if the size matters."""
@@ -177,11 +204,13 @@ class _ClaimBuilder:
             amounts = _amounts(system, share, size)
             if not share.memory and share.fraction == 1:  # a capacity that is not requested is taken whole
                 del amounts["memory"]
+            if share.cores == 100 and system not in self._systems_with_scaled_cores:
+                del amounts["slots"]
             capacity = {"requests": {key: str(amount) for key, amount in amounts.items()}}
             request = {"deviceClassName": driver_of(system), "count": share.cards}
             return request | {"capacity": capacity} if amounts else request
 
-        sizes = self._card_sizes[system] or [100]  # without cards, any size will do
+        sizes = self.card_sizes[system] or [100]  # without cards, any size will do
         if not self._depends_on_size(system, share):
             return {"name": name, "exactly": exactly(sizes[0])}
         has_size = f'device.attributes["{driver_of(system)}"].size == '
@@ -218,6 +247,8 @@ class _ClaimBuilder:
                     amounts |= {"memory": holding.memory or amounts["memory"], "cores": holding.cores}
                 self._used[node, card_index] += amounts["memory"]
                 used_cards.append(card_index)
+                if system != KAI:
+                    amounts["slots"] = self._take_slots(node, card_index, amounts["cores"])
                 size = f"/size-{cards[card_index].memory}" if self._depends_on_size(system, share) else ""
                 results.append(
                     {
@@ -234,6 +265,31 @@ class _ClaimBuilder:
             "allocation": {"devices": {"results": results}, "nodeSelector": {"nodeSelectorTerms": [on_node]}},
             "reservedFor": [{"resource": "pods", "name": pod.name, "uid": pod.metadata.uid}],
         }
+
+    @cached_property
+    def _has_coreless_share(self) -> bool:
+        """Whether a pending pod requests part of a card's memory, but no cores."""
+        pending = (pod for pod in self._translation.pods if not pod.spec.node_name)
+        shares = (share for pod in pending for share in self.system_and_shares(pod)[1])
+        return any(not share.cores and not share.is_whole for share in shares)
+
+    def _take_slots(self, node: str, card_index: int, cores: int) -> int:
+        """Return the slots of a running share: one, or all remaining ones if it takes the last cores.
+
+        A card without free cores rejects even a pod that requests none.
+        """
+        card, key = self._nodes[node].cards[card_index], (node, card_index)
+        self._used_cores[key] += cores
+        slots = 1
+        if (
+            cores
+            and self._used_cores[key] == card.cores
+            and (cores == card.cores or self._has_coreless_share)
+        ):
+            slots = max(card.slots - self._used_slots[key], 1)
+            self._closes_shared_card |= bool(self._used_slots[key])
+        self._used_slots[key] += slots
+        return slots
 
     def _card_of(self, node: str, system: str, name: str, share: Share, used_cards: list[int]) -> int:
         """Return the index of the named card, or else of the first with enough memory.

@@ -5,17 +5,22 @@ are left to `kai_queues`. KAI can divide the nodes into *node pools* by a label,
 """
 
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime
 from itertools import chain
-from typing import Final
+from typing import Any, Final
 
+from ...models.ecosystem.references import References
 from ...models.kubernetes import kai
 from ...models.kubernetes.affinity import Affinity
+from ...models.kubernetes.base import parse_duration
 from ...models.kubernetes.controllers import Job, StatefulSet
 from ...models.kubernetes.custom import TopologySpec
 from ...models.kubernetes.kueue import KueueTopology
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
-from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.pod import Pod, PodTemplateSpec
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import owner_key
 from .gang import Gang
@@ -57,8 +62,22 @@ def translate(translation: Translation) -> None:
             )
             running = sum(bool(pod.spec.node_name) for pod in pods)
             spare = max(running - max(gang.min_pods, 1), 0)  # running pods beyond the minimum
-            jobs.append(KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare))
+            job = KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare)
+            if _is_within_preemption_delay(group, translation.snapshot.now):
+                job.may_preempt = False
+                translation.note("KAI evicts nothing for a group within its preemptionDelay", job.pending)
+            jobs.append(job)
     translate_queues(translation, jobs)
+
+
+def _is_within_preemption_delay(group: kai.KaiPodGroup, now: datetime) -> bool:
+    """Whether a group's delay still runs. It starts at its creation, and again when it is evicted."""
+    if not group.spec.preemption_delay:
+        return False
+    start = group.metadata.creation_timestamp or now
+    with suppress(ValueError, TypeError):  # KAI ignores a time that is invalid or has no zone
+        start = max(start, datetime.fromisoformat(group.metadata.annotations.get(kai.LAST_EVICTION, "")))
+    return (now - start).total_seconds() < group.spec.preemption_delay
 
 
 def _restrict_to_pool(translation: Translation, group: kai.KaiPodGroup, pod: Pod, *, has_pools: bool) -> None:
@@ -80,10 +99,18 @@ def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Po
             translation.keep_pending(
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.run.ai", pods, certain=False
             )
-    yield from _future_groups(translation)
+    references = References(translation.snapshot, translation.snapshot.custom_resources)
+    for group, pods in _future_groups(translation, references):
+        sources = references.reachable(pods[0]) if pods else ()
+        if any(annotation_or_label(item, kai.SKIP_GROUPER) == "true" for item in sources):
+            reason = f"no PodGroup is named, and {kai.SKIP_GROUPER} keeps KAI from creating one"
+            translation.keep_pending(reason, pods, certain=False)
+        yield group, pods
 
 
-def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
+def _future_groups(
+    translation: Translation, references: References
+) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:
     """Yield the groups that KAI would create, each with its pods.
 
     It creates one for each Job or StatefulSet that has one of KAI's annotations or labels.
@@ -110,7 +137,13 @@ def _future_groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, 
         controller = pod.metadata.controller
         if controller and controller.kind != "ReplicaSet" and not _has_operator_gang(table, pod):
             translation.caveat("not modelled: the gang of pods that have no KAI PodGroup yet", [pod])
-        spec = kai.KaiGroupSpec(priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS))
+        sources = references.reachable(pod)[::-1]  # the topmost owner's settings take precedence
+        for key in (kai.REQUIRED, kai.MIN_MEMBER):
+            if any(annotation_or_label(item, key) for item in sources):
+                translation.caveat(f"not modelled: {key} of pods that have no KAI PodGroup yet", [pod])
+        spec = kai.KaiGroupSpec(
+            priority_class_name=annotation_or_label(pod, kai.PRIORITY_CLASS), **_preemption_settings(*sources)
+        )
         yield kai.KaiPodGroup(metadata=pod.metadata, spec=spec), [pod]
 
 
@@ -128,7 +161,22 @@ def _spec_from_annotations(translation: Translation, owner: Job | StatefulSet) -
             required_topology_level=setting(kai.REQUIRED),
             preferred_topology_level=setting(kai.PREFERRED),
         ),
+        **_preemption_settings(owner, owner.spec.template),
     )
+
+
+def _preemption_settings(*sources: KubeObject | PodTemplateSpec) -> dict[str, Any]:
+    """Return a new PodGroup's preemption fields, each from the first source that has a valid value."""
+    settings: dict[str, Any] = {}
+    for item in sources:
+        label = annotation_or_label(item, kai.PREEMPTIBILITY)
+        if label in kai.PREEMPTIBILITIES:
+            settings.setdefault("preemptibility", label)
+        with suppress(ValueError):
+            settings.setdefault(
+                "preemption_delay", parse_duration(annotation_or_label(item, kai.PREEMPTION_DELAY))
+            )
+    return settings
 
 
 def _has_operator_gang(table: KindTable, pod: Pod) -> bool:

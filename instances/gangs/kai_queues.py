@@ -38,6 +38,7 @@ class KaiJob(QueuedJob):
 
     preemptible: bool = True
     spare: int = 0
+    may_preempt: bool = True
 
 
 def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
@@ -76,7 +77,7 @@ def _add_preemption(translation: Translation, jobs: list[KaiJob], queues: Mappin
     victims: dict[str, list[QueuedJob]] = {}  # by queue
     elastic = set()  # the queues in which some victim is only the spare pods of a group
     for job in jobs:
-        if job.pending:
+        if job.pending and job.may_preempt:
             equivalent.setdefault((job.queue, job.priority), []).append(job)
         if job.preemptible and job.running:
             victim: QueuedJob = job

@@ -121,7 +121,9 @@ class KueueAdmission:
         return max((pod.priority for pod in pods), default=0)
 
     def _ineligible(self, workload: kueue.KueueWorkload, queue: ClusterQueue | None, pods: list[Pod]) -> str:
-        """Return why Kueue never admits a Workload, or an empty string."""
+        """Return why Kueue does not admit a Workload, or an empty string."""
+        if gates := workload.metadata.annotations.get(kueue.GATED_BY):
+            return f"its admission is gated by {gates} ({kueue.GATED_BY})"
         key = f"{workload.namespace}/{workload.spec.queue_name}"
         if (local := self._local_queues.get(key)) is None:
             return (

@@ -39,7 +39,7 @@ def workloads_with_pods(translation: Translation) -> Iterator[tuple[KueueWorkloa
     if not index.workloads:
         yield from _workloads_of_plain_pods(translation, translation.pods)
         return
-    active = {key: item for key, item in index.workloads.items() if _is_active(item)}
+    active = {key: item for key, item in index.workloads.items() if is_active(item)}
     pods = group_pods_by(translation.pods, index.workload_of)
     translation.create(
         demand for key, item in active.items() for demand in index.demands(key, item, pods[key])
@@ -106,7 +106,7 @@ def _is_queued(job: Job, pods: list[Pod]) -> bool:
     return bool(job.spec.suspend or (annotation_or_label(job, kueue.QUEUE) and not created))
 
 
-def _is_active(item: KueueWorkload) -> bool:
+def is_active(item: KueueWorkload) -> bool:
     """Whether a Workload is enabled, unfinished, not being deleted, and not sent to another cluster."""
     return item.spec.active and not (
         _is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp
@@ -125,7 +125,7 @@ def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkl
         first_slice_name = annotation_or_label(item, kueue.WORKLOAD_SLICE_NAME) or item.name
         slices.setdefault(f"{item.namespace}/{first_slice_name}", []).append(item)
     for first_slice_key, items in slices.items():
-        active = list(filter(_is_active, items)) or items
+        active = list(filter(is_active, items)) or items
         newest = max(  # a slice that awaits admission is newer than the admitted one
             active, key=lambda item: (not item.status.admission, item.metadata.creation_timestamp or _EPOCH)
         )
@@ -155,7 +155,7 @@ class _WorkloadIndex:
         # Active Workloads are sorted last, so that they win if an owner has several.
         self._workload_by_owner = {
             (owner.kind, f"{item.namespace}/{owner.name}"): item.key
-            for item in sorted(self.workloads.values(), key=_is_active)
+            for item in sorted(self.workloads.values(), key=is_active)
             for owner in item.metadata.owner_references
         }
         self._jobs: dict[str, Job] = {}  # by Workload key, the Job that directly owns the Workload's pods
@@ -305,5 +305,7 @@ def _workload_of_pods(
     spec = KueueWorkloadSpec(pod_sets=pod_sets, queue_name=_inherited_label(first, kueue.QUEUE, owners))
     priority_class = _inherited_label(first, kueue.PRIORITY_CLASS, owners)
     labels = first.metadata.labels | {kueue.PRIORITY_CLASS: priority_class}
-    metadata = first.metadata.model_copy(update={"name": name, "labels": labels})
+    gates = max(_inherited_label(pod, kueue.GATED_BY, owners) for pod in pods)
+    annotations = first.metadata.annotations | {kueue.GATED_BY: gates}
+    metadata = first.metadata.model_copy(update={"name": name, "labels": labels, "annotations": annotations})
     return KueueWorkload(metadata=metadata, spec=spec), members

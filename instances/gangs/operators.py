@@ -5,17 +5,21 @@ A *unit* is one copy of a workload's pods. It becomes a gang if its kind needs a
 A `kind_spec` is an entry in the table of known workload kinds, which says where their pods are described.
 """
 
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
+from dataclasses import replace
 from itertools import chain
 from typing import Final
 
-from ...models.kubernetes import kai, kueue, volcano
+from ...models.kubernetes import kai, kueue, lws, volcano
 from ...models.kubernetes.custom_workloads import CustomWorkload
+from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.kubernetes.workload_units import workload_units
 from ...models.lifecycle.owners import owner_key
 from ..size_limits import MAX_PODS
 from .gang import Gang
+from .kueue_workloads import is_active
+from .operator_pods import detailed_demands, shared_claims
 from .translation import PodDemand, Translation, annotation_or_label
 
 # The labels that pods take over from their workload.
@@ -30,31 +34,83 @@ def create_pods(translation: Translation) -> None:
         return
     table = KindTable(snapshot.custom_resources)
     # A workload has started if it has pods, or owns a Job, a StatefulSet or a custom resource.
-    started = {
+    with_pods = {
         (unit.kind_spec.kind, unit.key) for unit in workload_units(snapshot.pods, snapshot.custom_resources)
     }
-    started.update(map(owner_key, chain(snapshot.custom_resources, snapshot.jobs, snapshot.stateful_sets)))
-    translation.create(
-        demand
-        for item in workloads
-        if (item.kind, item.key) not in started and _is_waiting(item)
-        for demand in _demands(translation, item, table)
-    )
+    owners = set(map(owner_key, chain(snapshot.custom_resources, snapshot.jobs, snapshot.stateful_sets)))
+    # The templates in a JobSet's Kueue Workload lack what the controller adds, so its own are used.
+    queued = {
+        owner_key(item)
+        for item in translation.objects(kueue.KueueWorkload).values()
+        if is_active(item) and not item.status.admission
+    }
+    owners -= {(kind, key) for kind, key in queued if kind == "JobSet"}
+    started = with_pods | owners
+    waiting = [item for item in workloads if (item.kind, item.key) not in started and _is_waiting(item)]
+    claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
+    for item in waiting:
+        for pod_set in item.spec.reduced_pod_sets:
+            for claim in shared_claims(item, pod_set).values():
+                claims.setdefault(claim.key, claim)
+    translation.snapshot = replace(snapshot, persistent_volume_claims=tuple(claims.values()))
+    translation.create(demand for item in waiting for demand in _demands(translation, item, table, claims))
 
 
 def translate(translation: Translation) -> None:
     """Add a gang for each unit that starts together, has pending pods and is in no other gang."""
+    _report_pods_from_kueue_templates(translation)
     for unit in workload_units(translation.pods, translation.snapshot.custom_resources):
         pods = list(map(translation.current, unit.pods))
         ungrouped = not any(map(translation.is_grouped, pods))
         waiting = [pod for pod in pods if not pod.spec.node_name]
+        if unit.workload:
+            _report_startup_order(translation, unit.workload, waiting)
+        # The first pod of a subgroup matches no other in all its affinity terms, so it could leave its group.
+        level = ""
+        if any(annotation_or_label(pod, lws.SUBGROUP_EXCLUSIVE) for pod in waiting):
+            level = annotation_or_label(waiting[0], lws.EXCLUSIVE)
+        if level and not ungrouped:
+            translation.caveat(f"not modelled: {lws.EXCLUSIVE} with subgroups in another gang", waiting)
         if unit.kind_spec.starts_together and ungrouped and waiting and len(pods) > 1:
             # "Job" stands for any workload that is a gang without a gang scheduler. Being an operator's pod
             # says nothing about whether the pod's scheduler is modelled.
-            translation.add("Job", Gang(unit.name, len(pods), pods), record_scheduler=False)
+            gang = Gang(unit.name, len(pods), pods, required=(level,) if level else ())
+            translation.add("Job", gang, record_scheduler=False)
             translation.note(
                 f"the pods of a {unit.kind_spec.kind} are placed together or not at all", waiting
             )
+
+
+def _report_pods_from_kueue_templates(translation: Translation) -> None:
+    """Add a caveat to pods that were created from a Workload whose owner's controller would add rules."""
+    with_rules = {
+        (item.kind, item.key)
+        for item in translation.snapshot.custom_resources
+        if isinstance(item, CustomWorkload)
+        for each in item.spec.reduced_pod_sets
+        if each.pod_annotations or each.waits_for or each.shared_claims or each.volume_claim_templates
+    }
+    workloads = {
+        (item.kind, item.key)
+        for item in translation.objects(kueue.KueueWorkload).values()
+        for owner in item.metadata.owner_references
+        if (owner.kind, f"{item.namespace}/{owner.name}") in with_rules
+    }
+    if workloads:
+        text = "not modelled: the exclusive topology, claims and startup order of a Kueue Workload's owner"
+        translation.caveat(text, (pod for pod in translation.pods if owner_key(pod) in workloads))
+
+
+def _report_startup_order(translation: Translation, item: CustomWorkload, pending: list[Pod]) -> None:
+    """Say how the Jobs that wait for others were treated, if the workload's pods were created here."""
+    awaited = {pod_set.waits_for for pod_set in item.spec.reduced_pod_sets if pod_set.waits_for}
+    if not awaited or not _is_waiting(item):
+        return
+    if annotation_or_label(item, kueue.QUEUE):
+        text = "approximated: Kueue admits all Jobs of a JobSet, so dependsOn and startupPolicy are ignored"
+        translation.caveat(text, pending, "any" if "Complete" in awaited else "pending")
+    else:
+        translation.note("only the first Jobs of a JobSet with dependsOn or startupPolicy have pods", pending)
 
 
 def _is_waiting(item: CustomWorkload) -> bool:
@@ -68,11 +124,15 @@ def _is_waiting(item: CustomWorkload) -> bool:
     return not item.metadata.uid  # the API server assigns the uid on submission
 
 
-def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -> Iterator[PodDemand]:
-    """Yield the pods to create for a workload, one demand for each unit and set of equal pods."""
+def _demands(
+    translation: Translation, item: CustomWorkload, table: KindTable, claim_keys: Container[str]
+) -> Iterator[PodDemand]:
+    """Yield the pods to create for a workload."""
     kind_spec = table.row(item.kind, item.api_version)
     # `reduced_pod_sets` are the pod sets of one unit, in the form that is common to all kinds.
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
+    if not annotation_or_label(item, kueue.QUEUE):
+        pod_sets = [pod_set for pod_set in pod_sets if not pod_set.waits_for]
     if kind_spec is None or not pod_sets:
         return
     total = item.spec.units * sum(pod_set.count for pod_set in pod_sets)
@@ -85,12 +145,15 @@ def _demands(translation: Translation, item: CustomWorkload, table: KindTable) -
         for pod_set in pod_sets:
             labels = inherited | {kind_spec.name_label: item.name, kind_spec.unit_label: str(number)}
             labels.pop("", None)  # the key is empty if the kind has no such label
-            annotations = {}
+            annotations = dict(pod_set.pod_annotations)
+            if gates := annotation_or_label(item, kueue.GATED_BY):
+                annotations[kueue.GATED_BY] = gates
             if kueue.QUEUE in inherited:
                 labels |= {kueue.GROUP_NAME: unit, kueue.POD_SET: pod_set.name}
                 if annotation_or_label(pod_set.template, kueue.SLICE_LEVEL):
                     size = annotation_or_label(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
                     annotations[kueue.SLICE_SIZE] = size
-            yield PodDemand(
+            demand = PodDemand(
                 item, f"{unit}-{pod_set.name}", pod_set.template, pod_set.count, labels, annotations
             )
+            yield from detailed_demands(item, unit, pod_set, demand, claim_keys)

@@ -1,4 +1,4 @@
-"""Raise queue quotas by editing the Kueue, Volcano or KAI objects that define them, for `suggest`.
+"""Raise queue quotas by editing the queues or ResourceQuotas that define them, for `suggest`.
 
 `increases_for` finds the quotas that block a demand, and `with_increases` edits them. Quotas form trees
 (`models.quota_tree`). A quota's *headroom* is the most that can still be taken from it, and Kueue's *nominal*
@@ -11,9 +11,9 @@ from fractions import Fraction
 from math import ceil
 from typing import Any, NamedTuple
 
-from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.kai import KaiQueue
 from ...models.kubernetes.kueue_queues import ClusterQueue
+from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.quantity import format_quantity, parse_quantity
 from ...models.kubernetes.volcano import VolcanoQueue
 from ...models.quota_tree import Quota, QuotaUsage
@@ -51,7 +51,7 @@ def increases_for(usage: QuotaUsage, demand: Mapping[str, int]) -> list[Increase
 
 def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with raised quotas; its pods stay as they are."""
-    objects = list(snapshot.custom_resources)
+    objects: list[Any] = [*snapshot.custom_resources, *snapshot.resource_quotas]
     positions = {_owner(item): k for k, item in enumerate(objects)}
     for quota, amount in increases:
         item = objects[positions[quota.owner]]
@@ -66,7 +66,10 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
         else:
             part[last] = format_quantity(parse_quantity(part[last]) + parse_quantity(quota.text(amount)))
         objects[positions[quota.owner]] = type(item).model_validate(raw)
-    raised = replace(snapshot, custom_resources=tuple(objects))
+    n_custom = len(snapshot.custom_resources)
+    raised = replace(
+        snapshot, custom_resources=tuple(objects[:n_custom]), resource_quotas=tuple(objects[n_custom:])
+    )
     # Derive the quota tree again from the edited objects alone, and keep the old usage.
     used = {quota.name: quota.used for quota in snapshot.quotas}
     settings = replace(raised, pods=(), jobs=(), pod_groups=(), composite_pod_groups=())
@@ -74,7 +77,7 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
     return replace(raised, quotas=tuple(quotas))
 
 
-def _owner(item: CustomResource) -> str:
+def _owner(item: KubeObject) -> str:
     """Return the `Quota.owner` of the quotas that an object defines."""
     if isinstance(item, ClusterQueue):
         return queue_title(item.name)

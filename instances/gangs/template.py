@@ -13,7 +13,7 @@ from ...models.inputs.template import Template
 from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.custom_workloads import CustomWorkload
-from ...models.kubernetes.kueue import GROUP_TOTAL, KueueWorkload
+from ...models.kubernetes.kueue import GROUP_TOTAL, QUEUE, KueueWorkload
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod, PodStatus
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
@@ -24,8 +24,9 @@ from ...models.snapshot import Snapshot
 from ...models.validation import title
 from ..size_limits import MAX_PODS
 from .gang import Gang
+from .kueue_defaults import DefaultQueues
 from .translate import translated, without_translation
-from .translation import Translation, group_pods_by, read_count
+from .translation import Translation, annotation_or_label, group_pods_by, read_count
 
 
 def template_of_new_gang(
@@ -70,12 +71,14 @@ def template_of_new_gang(
         raise InputError(snapshot.name, "", "", f"has {roots} gangs; exactly one is needed as the template")
     member = next(filter(_group_name, job_snapshot.pods), job_snapshot.pods[0])
     template = template_of_existing_gang(job_snapshot, member) or Template(member)
+    new_claims = job_snapshot.persistent_volume_claims[len(snapshot.persistent_volume_claims) :]
     owner = sources[0] if len(sources) == 1 else None
     return replace(
         template,
         owner=owner,
         configuration=job_snapshot.configuration,
         notes=job_snapshot.notes,
+        claims=tuple(claim for claim in new_claims if not claim.metadata.controller),
         claim_templates=job_snapshot.resource_claim_templates,
     )
 
@@ -105,6 +108,9 @@ def _translated_alone(
     # A pod that states the size of its Kueue group stands for all the members.
     if len(pods) == 1 and (total := read_count(snapshot, pods[0], GROUP_TOTAL)):
         pods = [renamed_pod(pods[0], f"{pods[0].name}-{k}") for k in range(total)]
+    defaults = DefaultQueues(snapshot)
+    if not any(annotation_or_label(item, QUEUE) for item in sources):
+        sources, pods = list(map(defaults.labelled, sources)), list(map(defaults.labelled, pods))
     queues_and_settings = (
         item
         for item in snapshot.custom_resources
@@ -140,7 +146,14 @@ def _one_new_unit(item: CustomWorkload) -> CustomWorkload:
     another cluster), because it would then have no pods.
     """
     metadata = item.metadata.model_copy(update={"uid": "", "owner_references": ()})
-    spec = item.spec.model_copy(update={"units": 1, "suspend": False, "dormant": False})
+    # Pods that only wait for others to be ready run beside them, so each copy needs capacity for them.
+    pod_sets = tuple(
+        each.model_copy(update={"waits_for": None}) if each.waits_for == "Ready" else each
+        for each in item.spec.reduced_pod_sets
+    )
+    spec = item.spec.model_copy(
+        update={"units": 1, "suspend": False, "dormant": False, "reduced_pod_sets": pod_sets}
+    )
     return item.model_copy(update={"metadata": metadata, "spec": spec})
 
 
@@ -174,9 +187,17 @@ def template_of_existing_gang(snapshot: Snapshot, member: Pod) -> Template | Non
             raise InputError(snapshot.name, title(group), "", "has no pod to copy; add one for each subgroup")
     pods = [as_new_job(factory.replacement(pod) if pod.spec.node_name else pod) for pod in pods]
     template = Template(pods[0], owner=factory.owners.of(pods[0]))
-    if isinstance(root, PodGroup) and all(pod.spec == pods[0].spec for pod in pods):
+    if isinstance(root, PodGroup) and all(_are_equivalent(pod, pods[0]) for pod in pods):
         return replace(template, group=root)
     return replace(template, tree=tuple(tree), members=tuple(pods))
+
+
+def _are_equivalent(pod: Pod, other: Pod) -> bool:
+    """Whether two members have equal specs, and equal labels if their own rules may select by those."""
+    selects_pods = pod.spec.topology_spread_constraints or (
+        (affinity := pod.spec.affinity) and (affinity.pod_affinity or affinity.pod_anti_affinity)
+    )
+    return pod.spec == other.spec and (not selects_pods or pod.metadata.labels == other.metadata.labels)
 
 
 def as_new_job(pod: Pod) -> Pod:

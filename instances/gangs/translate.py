@@ -9,7 +9,8 @@ from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
 from ..profiles import with_default_profiles
-from . import coscheduling, gpu_shares, jobs, kai, kueue, operators, volcano
+from . import coscheduling, exclusive_topology, gpu_shares, jobs, kai, kueue, operators, volcano
+from .kueue_defaults import DefaultQueues
 from .translation import HELD, Translation
 
 # The order matters. Among other things, a pod joins only the first gang that claims it.
@@ -20,6 +21,7 @@ _ADAPTERS: Final = (
     coscheduling.translate,
     jobs.translate,
     kueue.translate,  # after the gang schedulers, whose gangs take precedence
+    exclusive_topology.translate,
     operators.translate,  # groups only the pods that are still in no gang
     gpu_shares.translate,  # last, when all pods exist
 )
@@ -40,6 +42,9 @@ def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = Non
 
 
 def _run_adapters(snapshot: Snapshot, creating: Collection[KubeObject] | None) -> Snapshot:
+    defaults = DefaultQueues(snapshot)
+    snapshot = defaults.applied()
+    creating = None if creating is None else list(map(defaults.queued, creating))
     translation = Translation(replace(snapshot, quotas=()), creating)
     for adapter in _ADAPTERS:
         adapter(translation)

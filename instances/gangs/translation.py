@@ -108,6 +108,8 @@ class Translation:
     ----------
     pods : list of Pod
         The pods that are neither finished nor being deleted, without the edits.
+    metadata_keys : set of str
+        The keys of their labels and annotations.
     schedulers : set of str
         The scheduler names of translated pods.
     quotas : list of Quota
@@ -117,7 +119,7 @@ class Translation:
         self._creating = creating
         self.snapshot = snapshot
         self.pods = _live(snapshot)
-        self._metadata_keys = _metadata_keys(self.pods)
+        self.metadata_keys = _metadata_keys(self.pods)
         self.schedulers: set[str] = set()
         self.quotas: list[Quota] = []
         self._gangs: list[tuple[str, Gang, bool]] = []  # (system, gang, atomic), from `add`
@@ -139,7 +141,7 @@ class Translation:
         """Return pods by the key of the object that one of these annotations or labels names."""
         members = (
             ()
-            if self._metadata_keys.isdisjoint(keys)
+            if self.metadata_keys.isdisjoint(keys)
             else (pod for pod in self.pods if annotation_or_label(pod, *keys))
         )
         return group_pods_by(members, lambda pod: f"{pod.namespace}/{annotation_or_label(pod, *keys)}")
@@ -210,7 +212,7 @@ class Translation:
         snapshot, rejections = with_new_pods(self.snapshot, pods)
         self.snapshot = replace(snapshot, notes=(*snapshot.notes, *rejections))
         self.pods = _live(snapshot)
-        self._metadata_keys = _metadata_keys(self.pods)
+        self.metadata_keys = _metadata_keys(self.pods)
 
     def _accepted_demands(self, demands: Iterable[PodDemand]) -> list[PodDemand]:
         """Return the non-empty demands of the jobs in `creating`; raise InputError for too many pods."""
@@ -274,6 +276,12 @@ class Translation:
     def protect_from_eviction(self, pods: Iterable[Pod]) -> None:
         """Keep pods from being evicted or moved."""
         self._annotate(pods, NON_PREEMPTIBLE)
+
+    def label(self, pod: Pod, key: str, value: str) -> None:
+        """Add a label to a pod."""
+        pod = self.current(pod)
+        meta = pod.metadata.model_copy(update={"labels": pod.metadata.labels | {key: value}})
+        self._edited[pod.key] = pod.model_copy(update={"metadata": meta})
 
     def _annotate(self, pods: Iterable[Pod], key: str) -> None:
         for pod in map(self.current, pods):

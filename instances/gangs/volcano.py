@@ -31,7 +31,7 @@ def translate(translation: Translation) -> None:
     specs = {key: group.spec for key, group in translation.objects(volcano.VolcanoPodGroup).items()}
     if translation.objects(volcano.VolcanoJob):
         _add_groups_and_pods_of_jobs(translation, specs)
-        _warn_of_unmodelled_job_fields(translation)
+        _warn_of_generated_claims(translation)
     members = translation.pods_by_reference(*volcano.GROUP_NAMES)
     _add_annotated_groups(translation, specs, members)
     succeeded = Counter(
@@ -115,8 +115,8 @@ def _add_groups_and_pods_of_jobs(
     translation.create(demand for demands in pod_demands for demand in demands)
 
 
-def _warn_of_unmodelled_job_fields(translation: Translation) -> None:
-    """Add caveats to the pods of Jobs that have generated claims or dependencies between tasks."""
+def _warn_of_generated_claims(translation: Translation) -> None:
+    """Add caveats to the pods of Jobs that have generated claims."""
     jobs = {("Job", key): job.spec for key, job in translation.objects(volcano.VolcanoJob).items()}
     with_generated_claims = {
         owner for owner, job in jobs.items() if not all(volume.volume_claim_name for volume in job.volumes)
@@ -125,11 +125,6 @@ def _warn_of_unmodelled_job_fields(translation: Translation) -> None:
     translation.caveat(
         "not modelled: the claims that Volcano creates for a Job",
         (pod for pod in pending if owner_key(pod) in with_generated_claims),
-    )
-    with_dependencies = {owner for owner, job in jobs.items() if any(task.depends_on for task in job.tasks)}
-    translation.caveat(
-        "not modelled: dependsOn of Volcano tasks; the tasks of a queued Job start together",
-        (pod for pod in translation.pods if owner_key(pod) in with_dependencies),
     )
 
 

@@ -57,8 +57,6 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
         if (active_queues | guaranteed) - {job.queue}:
             text = "not modelled: the shares of Volcano's queues by weight and guarantee"
             translation.caveat(text, pending, "placed")
-        if queue and queue.spec.affinity:
-            translation.caveat("not modelled: the affinity of Volcano Queues", pending, "placed")
         if lowest_running.keys() - {job.queue} or lowest_running.get(job.queue, job.priority) < job.priority:
             text = "not modelled: Volcano's actions preempt and reclaim, which are off by default"
             translation.caveat(text, pending, "pending")

@@ -8,6 +8,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, TypeVar
 
+from ...models.ecosystem.rules import UnmodelledRules, with_names
 from ...models.errors import InputError, KubestowError
 from ...models.inputs.template import Template
 from ...models.kubernetes.admission import PriorityClasses, admit
@@ -70,6 +71,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         runtime_classes=(*snapshot.runtime_classes, *objects.of(RuntimeClass)),
     )
     pods = [_new_pod(source, snapshot, file) for source in sources]
+    new_objects = (*sources, *groups, *file_claim_templates, *claims, *objects.custom_resources())
     # First case: a job of Kueue, Volcano or another system, which has to be translated.
     translated = template_of_new_gang(replace(snapshot, name=file), sources, pods, objects.custom_resources())
     if translated:
@@ -78,7 +80,9 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         for pod in translated.members or (translated.pod,):  # `members` is empty if all pods are equal
             _require_claim_sources(file, pod, replace(snapshot, resource_claim_templates=all_claim_templates))
         return replace(
-            translated, claim_templates=(*file_claim_templates, *gpu_claim_templates), claims=claims
+            _with_rules_of(new_objects, translated, snapshot),
+            claim_templates=(*file_claim_templates, *gpu_claim_templates),
+            claims=(*translated.claims, *claims),
         )
     # Second case: one plain pod or workload, perhaps with a native PodGroup.
     if len(sources) != 1:
@@ -94,11 +98,18 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
         message = f"has no member of PodGroup {admitted[0].key}; set podGroupName to {admitted[0].name}"
         raise InputError(file, f"Pod {pod.key}", "spec.schedulingGroup", message)
     return replace(
-        _template(file, pod, admitted, snapshot),
+        _with_rules_of(new_objects, _template(file, pod, admitted, snapshot), snapshot),
         owner=sources[0],
         claim_templates=file_claim_templates,
         claims=claims,
     )
+
+
+def _with_rules_of(new_objects: Iterable[KubeObject], template: Template, snapshot: Snapshot) -> Template:
+    """Record on a template's pods the unmodelled rules of its file's objects, which the cluster lacks."""
+    rules = UnmodelledRules(snapshot, new_objects)
+    pod, *members = (with_names(each, rules.names(each)) for each in (template.pod, *template.members))
+    return replace(template, pod=pod, members=tuple(members))
 
 
 def _missing(objects: Iterable[_Object], existing: Iterable[_Object]) -> tuple[_Object, ...]:

@@ -7,8 +7,11 @@ APIResourceList).
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from ...models.ecosystem.projects import PROJECTS
+from ...models.ecosystem.table import expanded
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.custom import UnmodelledKind
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
@@ -33,14 +36,18 @@ def _requested_kinds() -> Iterator[RequestedKind]:
             version: str = model.model_fields["api_version"].default
             yield RequestedKind(kind, version.rpartition("/")[0], plural_of(kind), model)
     for (kind, group), custom in CUSTOM_KINDS.items():
-        if custom is not WorkloadKind:
+        if custom not in (WorkloadKind, UnmodelledKind):
             yield RequestedKind(kind, group, plural_of(kind), custom)
     for kind, group in OPERATOR_KINDS:
         yield RequestedKind(kind, group, plural_of(kind), CustomWorkload)
+    for name in (name for project in PROJECTS for name in expanded(project.kinds.unmodelled)):
+        kind, _, group = name.partition(".")
+        if group != "*":
+            yield RequestedKind(kind, group, plural_of(kind), UnmodelledKind)
 
 
 REQUESTED_KINDS: Final = tuple(_requested_kinds())
-"""The kinds to list: all that are read and that an API server can serve. Secrets are not among them."""
+"""The kinds to list: those that are read, and known unmodelled ones. Secrets are not among them."""
 
 _PERMISSION_HINT: Final = "the role system:discovery, which every user has by default, allows API discovery"
 

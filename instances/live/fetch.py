@@ -5,13 +5,14 @@ from datetime import UTC, datetime
 from typing import Any, Final
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.custom import CustomResource
+from ...models.kubernetes.custom import CustomResource, UnmodelledKind
 from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload
 from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
 from ...models.progress import ProgressListener, ignore_progress
 from ..parsing.field_pruning import pruned
+from ..parsing.unmodelled_names import kind_record, with_project_fields, with_stored_fields
 from .client import ApiError, Client
 from .discovery import REQUESTED_KINDS, ServedKind, discover
 from .pages import pages
@@ -118,10 +119,15 @@ class ClusterReader:
                 number += 1
                 objects += len(page.items)
                 self._listener(f"listing {requested.resource}, page {number}: objects", objects)
+                if requested.model is UnmodelledKind and page.items:  # only their existence matters
+                    yield from filter(None, [kind_record(requested.kind, served.api_version)])
+                    return
                 for item in page.items:
-                    raw = self._reduced(head | item) if requested.model is CustomWorkload else item
+                    recorded = with_project_fields(head | item)
+                    raw = self._reduced(recorded) if requested.model is CustomWorkload else recorded
                     if raw is not None:
-                        yield {**head, **pruned(requested.model, raw, annotations=self._annotations)}
+                        raw = with_stored_fields(requested.model, raw)
+                        yield pruned(requested.model, raw, annotations=self._annotations)
         except ApiError as error:
             self._handle_error(served, error)
         if inconsistent:

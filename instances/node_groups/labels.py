@@ -7,8 +7,10 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from ...models.kubernetes.karpenter import LABEL_ALIASES
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.pod import Pod
+from ...models.snapshot import Snapshot
 
 INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
 
@@ -62,3 +64,19 @@ def selected_values(pods: Iterable[Pod]) -> dict[str, set[str]]:
     for item in (item for pod in pods if not pod.is_terminal for item in node_requirements(pod)):
         values.setdefault(item.key, set()).update(item.values if item.operator == "In" else ())
     return values
+
+
+def used_aliases(snapshot: Snapshot) -> dict[str, str]:
+    """Return those of Karpenter's label aliases that pods, volumes or StorageClasses read."""
+    keys = set(selected_values(snapshot.pods))
+    for spec in (pod.spec for pod in snapshot.pods):
+        keys.update(item.topology_key for item in spec.topology_spread_constraints)
+        for part in (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.affinity else ():
+            keys.update(term.topology_key for term in (part.required if part else ()))
+    for volume in snapshot.persistent_volumes:
+        affinity = volume.spec.node_affinity
+        for term in affinity.required.node_selector_terms if affinity and affinity.required else ():
+            keys.update(item.key for item in term.match_expressions)
+    for topology in (item for each in snapshot.storage_classes for item in each.allowed_topologies):
+        keys.update(item.key for item in topology.match_label_expressions)
+    return {alias: key for alias, key in LABEL_ALIASES.items() if alias in keys}

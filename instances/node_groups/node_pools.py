@@ -24,7 +24,14 @@ from ...models.snapshot import Snapshot
 from ...models.validation import read
 from ..notes.unmodelled import pending_pods, with_pod_count
 from ..parsing.objects import first_few
-from .labels import INSTANCE_TYPE, derived_labels, describes_hardware, labels_of, selected_values
+from .labels import (
+    INSTANCE_TYPE,
+    derived_labels,
+    describes_hardware,
+    labels_of,
+    selected_values,
+    used_aliases,
+)
 
 _MAX_VARIANTS: Final = 256
 _INT64_DIGITS: Final = 18  # the most digits that always fit an int64
@@ -41,7 +48,8 @@ def with_node_pools(catalogue: Catalogue, snapshot: Snapshot) -> tuple[Catalogue
         return catalogue, list(catalogue.notes)
     selected = selected_values(snapshot.pods)
     catalogue_keys = {key for offer in catalogue.offers for key in _labels(offer)}
-    launchers = {name: _Launcher(pool, selected, catalogue_keys) for name, pool in pools.items()}
+    aliases = used_aliases(snapshot)
+    launchers = {name: _Launcher(pool, selected, catalogue_keys, aliases) for name, pool in pools.items()}
     group_limits = {item.name: item for item in catalogue.limits}
     offers: list[Offer] = []
     shared_limits: list[SharedLimit] = []
@@ -111,9 +119,18 @@ class _Launcher:
         The labels that pods read, with the values that they ask for.
     catalogue_keys : set of str
         The labels that some instance type has.
+    aliases : mapping
+        Further labels of each node, with the label whose value they take.
     """
 
-    def __init__(self, pool: NodePool, selected: Mapping[str, set[str]], catalogue_keys: set[str]) -> None:
+    def __init__(
+        self,
+        pool: NodePool,
+        selected: Mapping[str, set[str]],
+        catalogue_keys: set[str],
+        aliases: Mapping[str, str],
+    ) -> None:
+        self._aliases = aliases
         self._pool, self._selected, self._catalogued = pool, selected, catalogue_keys
         self._requirements: dict[str, list[PoolRequirement]] = {}
         for item in pool.spec.template.spec.requirements:
@@ -148,6 +165,7 @@ class _Launcher:
         }
         for k, values in enumerate(product(*choices.values())):
             chosen = labels | {key: v for key, v in zip(choices, values, strict=True) if v is not None}
+            chosen = {alias: chosen[key] for alias, key in self._aliases.items() if key in chosen} | chosen
             name = prefix + offer.name + (f"-v{k}" if variant_count > 1 else "")
             launched = {
                 **node,

@@ -4,13 +4,14 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
-from ...models.conditions import GATED_MEMBER, SCHEDULING_KINDS, group_settings, peers_of_gated_members
-from ...models.kubernetes.annotations import UNMODELLED_MARKS
+from ...models.conditions import GATED_MEMBER, group_settings, peers_of_gated_members
+from ...models.ecosystem.rules import UnmodelledRules, cause_of
 from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.custom import UnmodelledKind
 from ...models.snapshot import Snapshot
 
-# Unread kinds that can change placements, and unread kinds of jobs.
-_POLICIES: Final = frozenset((*SCHEDULING_KINDS, "NodeOverlay", "CapacityQuota", "ProvisioningRequest"))
+# Unread kinds of the cluster autoscaler, and unread kinds of jobs.
+_POLICIES: Final = frozenset(("CapacityQuota", "ProvisioningRequest"))
 _JOBS: Final = frozenset(("SparkApplication", "TrainJob", "PodCliqueSet", "Workflow", "JobFlow"))
 
 
@@ -23,7 +24,8 @@ def with_pod_count(text: str, pods: int, *, at_most: bool = False) -> str:
 def ignored_kinds(snapshot: Snapshot) -> Iterator[str]:
     """List the kinds that are not read, by whether they can affect placement."""
     counts = {kind: f"{number} {kind}" for kind, number in sorted(snapshot.ignored.items())}
-    if policies := [counts.pop(kind) for kind in sorted(_POLICIES & counts.keys())]:
+    recorded = {item.spec.kind for item in snapshot.custom_resources if isinstance(item, UnmodelledKind)}
+    if policies := [counts.pop(kind) for kind in sorted((_POLICIES | recorded) & counts.keys())]:
         yield with_pod_count(f"not modelled: {', '.join(policies)}", pending_pods(snapshot), at_most=True)
     if jobs := [counts.pop(kind) for kind in sorted(_JOBS & counts.keys())]:
         yield f"not modelled: {', '.join(jobs)}; only their pods, Kueue Workloads and PodGroups count"
@@ -44,7 +46,7 @@ def unmodelled_fields(snapshot: Snapshot, users: Mapping[tuple[str, str], Collec
 
 
 def unmodelled(snapshot: Snapshot) -> Iterator[str]:
-    """Describe other schedulers, and the annotations, gates and profile settings that have no effect."""
+    """Describe other schedulers, and the keys, fields, gates and profile settings that have no effect."""
     profiles = {
         item.scheduler_name: item
         for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
@@ -56,13 +58,11 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
             yield with_pod_count(f"left pending: scheduler {name} has no profile; {remedy}", number)
         elif settings := ", ".join(group_settings(profiles[name])):
             yield with_pod_count(f"not modelled: {settings} in profile {name}", number, at_most=True)
-    marks = Counter(
-        key
-        for pod in pods
-        for key in UNMODELLED_MARKS.intersection((*pod.metadata.annotations, *pod.metadata.labels))
-    )
-    for key, number in sorted(marks.items()):
-        yield with_pod_count(f"not modelled: {key}", number)
+    rules = UnmodelledRules(snapshot)
+    names = Counter(name for pod in pods if not pod.spec.node_name for name in rules.names(pod))
+    for name, number in sorted(names.items()):
+        if name not in snapshot.ignored:  # `ignored_kinds` reports those
+            yield with_pod_count(cause_of(name), number)
     if blocked := peers_of_gated_members(snapshot):
         yield with_pod_count(GATED_MEMBER, len(blocked))
     for gate in sorted(snapshot.feature_gates.unmodelled):

@@ -15,8 +15,10 @@ from typing import Any, Final
 
 from pydantic import BaseModel
 
+from ...models.ecosystem.projects import is_reported
 from ...models.kubernetes.annotations import READ_ANNOTATIONS
 from ...models.kubernetes.config import ARGUMENTS, PluginConfig
+from ...models.kubernetes.gpu_sharing import KAI_CONTAINER_MEMORY
 from ...models.kubernetes.meta import ObjectMeta
 from ...models.kubernetes.pod import VolumeMount, mounts_with_options
 from ...models.kubernetes.resource_api import DeviceRequest, ExactDeviceRequest
@@ -53,6 +55,17 @@ def preserve_stored_marker(raw: Mapping[str, Any], reduced: dict[str, Any]) -> d
     if not is_stored(reduced) and is_stored(raw) and isinstance(reduced.get("metadata"), dict):
         reduced["metadata"]["resourceVersion"] = "0"
     return reduced
+
+
+def saved_annotations(annotations: Mapping[str, Any], extra_keys: Collection[str] = ()) -> dict[str, Any]:
+    """Return the annotations that are read, and the unmodelled ones without their values."""
+    saved = {}
+    for key, text in annotations.items():
+        if key in READ_ANNOTATIONS or key in extra_keys or KAI_CONTAINER_MEMORY.fullmatch(key):
+            saved[key] = text
+        elif is_reported(key, text):
+            saved[key] = ""
+    return saved
 
 
 def _prune(
@@ -95,9 +108,7 @@ def _prune(
             arguments = ARGUMENTS.get(str(raw.get("name")))
             result[field] = _prune(arguments, value, drop) if arguments else {}  # by the plugin's own model
         elif model is ObjectMeta and field == "annotations" and isinstance(value, dict):
-            result[field] = {
-                key: text for key, text in value.items() if key in READ_ANNOTATIONS or key in annotations
-            }
+            result[field] = saved_annotations(value, annotations)
         elif isinstance(value, dict):  # a plain map, such as labels: only scalar values are kept
             result[field] = {
                 key: {} if isinstance(item, (dict, list)) else item for key, item in value.items()

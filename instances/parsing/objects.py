@@ -16,7 +16,7 @@ from ...models.errors import InputError
 from ...models.kubernetes.base import ParseCache
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
-from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload
+from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload, upstream_path
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.field_paths import PathError, value_at
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified_kind
@@ -42,6 +42,7 @@ from .submitted import JOB_TEMPLATE, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
 from .timestamps import NewestTimestamp
 from .unknown_fields import UnknownFields, with_misspelling_hint
+from .unmodelled_names import kind_record, with_project_fields, with_stored_fields
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
@@ -203,6 +204,8 @@ class Objects:
             self._ignore(file, place, kind, version, raw)
             return
         raw = self._named(kind, raw)
+        if issubclass(model, CustomResource):
+            raw = with_project_fields(raw)
         if model is CustomWorkload:
             try:
                 raw = to_custom_workload(raw, self._table)
@@ -210,11 +213,20 @@ class Objects:
                 raise InputError(file, f"{kind} in {place}", *error.args) from None
         if is_bundle_file(file) and is_stored(raw):  # Rancher's support bundles write "null" for empty values
             raw = restore_nulls(model, raw, in_string_fields=True)
-        self._validate_and_store(file, place, kind, version, model, raw)
+        try:
+            self._validate_and_store(file, place, kind, version, model, raw)
+        except InputError as error:
+            if model is not CustomWorkload:
+                raise
+            raise InputError(
+                error.file, error.object, upstream_path(raw, error.field), error.message
+            ) from None
 
     def _ignore(self, file: str, place: str, kind: str, version: str, raw: dict[str, Any]) -> None:
         """Count an object as ignored, for now: a later WorkloadKind or JobTemplate may make it readable."""
         self.ignored[_ignored_name(kind, version)] += 1
+        if record := kind_record(kind, version):
+            self.add(file, record, place)
         if _has_containers(raw.get("spec")):
             self._undeclared.setdefault((kind, version), []).append((file, place, raw))
 
@@ -244,6 +256,9 @@ class Objects:
         check(item, file, stored=stored)
         # The fast path would not count a spec's unknown fields, so such a spec is not reused.
         has_unknown_fields = self._inspect(file, item, raw)
+        if has_unknown_fields and stored and isinstance(item, KubeObject):
+            raw = with_stored_fields(model, raw)
+            item = item.model_copy(update={"metadata": read(type(item), raw, file).metadata})
         if not has_unknown_fields and key is not None and isinstance(item, Pod):
             self._specs.add(key, item.spec)
         self._store(file, place, item, raw)

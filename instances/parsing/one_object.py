@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from ...models.errors import InputError
+from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload
 from ...models.kubernetes.defaulting import default_pod
+from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.workload_kinds import KindTable
 from ...models.validation import check, check_new, read
+from .unmodelled_names import with_project_fields
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import KubeSchedulerConfiguration
@@ -25,6 +30,12 @@ def one_object(
     InputError
         If the API server would reject the object.
     """
+    raw = with_project_fields(raw)
+    if model is CustomWorkload:
+        try:
+            raw = to_custom_workload(raw, KindTable())
+        except PathError as error:
+            raise InputError(file, str(raw.get("kind")), *error.args) from None
     item = read(model, raw, file)
     check_new(item, file)
     if isinstance(item, Pod):

@@ -15,6 +15,7 @@ from pydantic.fields import FieldInfo
 
 from ...models.errors import InputError
 from ...models.kubernetes.custom import CustomPart
+from ...models.kubernetes.custom_workloads import upstream_path
 from ...models.kubernetes.resource_api import Device
 from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS, UNREAD_FIELDS
 
@@ -54,7 +55,10 @@ class UnknownFields:
             kind = (model.__name__, _INDEX.sub("", unknown_field.path))
             self._count[kind] += 1
             if self._count[kind] == 1:
-                self._first[kind] = (title(), unknown_field)
+                self._first[kind] = (
+                    title(),
+                    unknown_field._replace(path=upstream_path(raw, unknown_field.path)),
+                )
         return bool(unknown)
 
     def notes(self) -> list[str]:

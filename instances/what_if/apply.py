@@ -47,6 +47,8 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     changed = with_started_rollouts(snapshot, changed)
     # New queues, pods or profiles change other systems' gangs. Otherwise only new nodes need translating.
     queues_changed = changed.snapshot.custom_resources is not snapshot.custom_resources
+    if snapshot.quotas:  # HAMi's come from ResourceQuotas
+        queues_changed |= changed.snapshot.resource_quotas != snapshot.resource_quotas
     pods_or_profiles_changed = any(
         isinstance(item, changes.ScaleWorkload | changes.UseProfile) for item in change_set.changes
     )

@@ -19,6 +19,7 @@ from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
+from ..parsing.unmodelled_names import with_project_fields
 from .references import find, with_object
 
 if TYPE_CHECKING:
@@ -124,7 +125,7 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
         raise KubestowError(f"{title(old)}: {unknown.path}: unknown field{hint}")
-    new = read(type(old), raw, "")
+    new = read(type(old), with_project_fields(dict(raw)), "")
     if (new.kind, new.key) != (old.kind, old.key):
         raise KubestowError(f"{title(old)}: kind, name and namespace cannot change")
     if isinstance(new, Pod):

@@ -19,6 +19,7 @@ from ..kubernetes.pod import Pod, PodSchedulingGroup, PodStatus
 from ..kubernetes.queueing import ALL_PRIORITIES
 from ..kubernetes.resource_api import ResourceClaimTemplate
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..lifecycle.exclusive_domains import in_copied_group
 from ..lifecycle.owners import stable_uid, with_spec
 from ..lifecycle.pod_factory import PodFactory, after_failed_attempt
 from ..snapshot import Snapshot
@@ -117,12 +118,13 @@ class Template:
         root = groups[0] if groups else self.pod
         existing_groups = (*snapshot.pod_groups, *snapshot.composite_pod_groups)
         group_metadata = _unused_metadata(root, existing_groups, snapshot.now)
-        while True:
+        for number in count():
             new_group_names = self._store_group_copies(groups, group_metadata, factory)
             objects: list[KubeObject] = []
             for pod, meta in zip(pods, pod_metadata, strict=False):
-                copy = pod.model_copy(
-                    update={"metadata": meta.model_copy(update={"labels": pod.metadata.labels})}
+                own = {"labels": pod.metadata.labels, "annotations": pod.metadata.annotations}
+                copy = in_copied_group(
+                    pod.model_copy(update={"metadata": meta.model_copy(update=own)}), number
                 )
                 if groups:
                     if self.tree and pod.spec.scheduling_group:  # each pod names its own leaf of the tree

@@ -1,8 +1,8 @@
-"""The annotations that affect scheduling; all others are ignored."""
+"""The annotations that kubestow reads. `models.ecosystem` says which others make an answer conditional."""
 
 from typing import Final
 
-from . import gpu_sharing, kai, kueue, volcano
+from . import gpu_sharing, jobset, kai, kueue, lws, volcano
 
 BIND_COMPLETED: Final = "pv.kubernetes.io/bind-completed"
 SELECTED_NODE: Final = "volume.kubernetes.io/selected-node"
@@ -23,6 +23,7 @@ INDEX_FAILURES: Final = "batch.kubernetes.io/job-index-failure-count"
 DELETION_COST: Final = "controller.kubernetes.io/pod-deletion-cost"
 VPA_UPDATES: Final = "vpaUpdates"
 """Marks a pod whose resources the Vertical Pod Autoscaler set at admission."""
+NAMESPACE_NODE_SELECTOR: Final = "scheduler.alpha.kubernetes.io/node-selector"
 RUNS_FOR: Final = "simulate.kubestow/runs-for-ns"
 """How long a pod of a simulation runs once it has started, until it succeeds (nanoseconds)."""
 
@@ -30,6 +31,8 @@ NON_PREEMPTIBLE: Final = "kubestow/non-preemptible"
 """Set when reading a pod that its gang scheduler never preempts."""
 NEEDS_ADMISSION: Final = "kubestow/needs-admission"
 """Set when reading a pod that can be bound only after its gang system creates, ungates or reassigns it."""
+UNMODELLED: Final = "kubestow/unmodelled"
+"""Set when reading an object with unmodelled fields: their names, separated by spaces."""
 
 GANG_NAMES: Final = (
     kueue.QUEUE,
@@ -57,31 +60,8 @@ GANG_COUNTS: Final = (
 )
 """Keys of gang schedulers whose value is a number of pods."""
 
-UNMODELLED_MARKS: Final = frozenset(
-    (
-        "kai.scheduler/segment-size",
-        "nvidia.com/use-gputype",
-        "nvidia.com/nouse-gputype",
-        "nvidia.com/use-gpuuuid",
-        "nvidia.com/nouse-gpuuuid",
-        "nvidia.com/numa-bind",
-        "volcano.sh/numa-topology-policy",
-        "volcano.sh/revocable-zone",
-        "volcano.sh/task-topology-affinity",
-        "volcano.sh/task-topology-anti-affinity",
-        "volcano.sh/jdb-min-available",
-        "volcano.sh/jdb-max-unavailable",
-        "volcano.sh/network-topology-mode",
-        "volcano.sh/network-topology-highest-tier",
-        "pod-group.scheduling.sigs.k8s.io",
-        "pod-group.scheduling.sigs.k8s.io/name",
-        "gang.scheduling.koordinator.sh/name",
-        "yunikorn.apache.org/task-group-name",
-        "alpha.jobset.sigs.k8s.io/exclusive-topology",
-        "leaderworkerset.sigs.k8s.io/exclusive-topology",
-    )
-)
-"""Keys of pod annotations and labels that other schedulers honour. kubestow only reports them."""
+EXCLUSIVE_LEVELS: Final = (jobset.EXCLUSIVE, lws.EXCLUSIVE, lws.SUBGROUP_EXCLUSIVE)
+"""Keys of operators whose value is the node label of a domain that a group has to itself."""
 
 READ_ANNOTATIONS: Final = frozenset(
     (
@@ -91,6 +71,10 @@ READ_ANNOTATIONS: Final = frozenset(
         *GANG_COUNTS,
         kueue.SLICE_LAYERS,
         kueue.UNCONSTRAINED,
+        kueue.GATED_BY,
+        kai.PREEMPTION_DELAY,
+        kai.LAST_EVICTION,
+        kai.SKIP_GROUPER,
         volcano.PREEMPTABLE,
         NON_PREEMPTIBLE,
         NEEDS_ADMISSION,
@@ -98,6 +82,7 @@ READ_ANNOTATIONS: Final = frozenset(
         *gpu_sharing.KAI_MARKS,
         *(key for plugin in gpu_sharing.PLUGINS for key in (plugin.cards_annotation, plugin.allocated)),
         EXTENDED_RESOURCE_CLAIM,
+        gpu_sharing.HAMI_CORDON,
         # Storage
         BIND_COMPLETED,
         SELECTED_NODE,
@@ -106,6 +91,8 @@ READ_ANNOTATIONS: Final = frozenset(
         BETA_IS_DEFAULT_CLASS,
         MIGRATED_PLUGINS,
         # Controllers
+        *EXCLUSIVE_LEVELS,
+        jobset.NODE_SELECTOR,
         REVISION,
         COMPLETION_INDEX,
         INDEX_FAILURES,
@@ -119,7 +106,8 @@ READ_ANNOTATIONS: Final = frozenset(
         VPA_UPDATES,
         # Others
         RUNS_FOR,
-        *UNMODELLED_MARKS,
+        NAMESPACE_NODE_SELECTOR,
+        UNMODELLED,
     )
 )
-"""Every annotation that kubestow reads."""
+"""Every annotation that kubestow reads, except those that match `gpu_sharing.KAI_CONTAINER_MEMORY`."""

@@ -14,8 +14,8 @@ Size = Annotated[Int32, Field(gt=0)]
 class CustomPart(KubeModel):
     """Part of a custom resource.
 
-    The model has only some of the resource's fields. An unknown field is therefore reported only if it looks
-    like a misspelling of a known one.
+    The model has only some of the resource's fields. Its project's support table (`models.ecosystem`)
+    classifies the others.
     """
 
 
@@ -27,6 +27,21 @@ class ClusterResource(CustomResource):
     """A custom resource without a namespace."""
 
     namespaced: ClassVar[bool] = False
+
+
+class UnmodelledKindSpec(CustomPart):
+    """A kind and its API group."""
+
+    kind: str
+    group: str
+
+
+class UnmodelledKind(ClusterResource):
+    """Records that the input had objects of a kind that may affect placement, but is not read."""
+
+    api_version: str = "kubestow/v1"
+    kind: str = "UnmodelledKind"
+    spec: UnmodelledKindSpec
 
 
 class TopologyLevel(CustomPart):

@@ -5,29 +5,66 @@ A kind's *row* in the table of `workload_kinds` says where it keeps its pod temp
 that has been converted is called *reduced*. In a field path, `|` separates alternatives (`field_paths`).
 """
 
+import re
 from collections.abc import Iterator, Mapping
+from itertools import repeat
 from math import prod
-from typing import Any, Final
+from typing import Any, Final, Literal
 
-from .base import Bool, shared
-from .custom import Count, CustomPart, CustomResource
+from pydantic import Field
+
+from . import jobset, lws
+from .base import Bool, StringMap, shared
+from .custom import Count, CustomPart, CustomResource, Size
 from .field_paths import PathError, entries_at, value_at
 from .kueue import MULTI_KUEUE
 from .pod import PodTemplateSpec
 from .spark import with_pod_templates
+from .storage import PersistentVolumeClaim
 from .workload_kinds import SPARK, KindTable, PodSetPaths, WorkloadKindSpec
 
 _REDUCED_FIELD: Final = "reducedPodSets"
+_SETTINGS: Final = {jobset.KIND: jobset.pod_set_settings, lws.KIND: lws.pod_set_settings}
+# The upstream fields from which those functions fill a pod set.
+_SETTING_PATHS: Final = {
+    "podAnnotations": "metadata.annotations",
+    "sharedClaims": "spec.volumeClaimPolicies.templates",
+    "groupName": "spec.replicatedJobs.groupName",
+    "volumeClaimTemplates": "spec.leaderWorkerTemplate.volumeClaimTemplates",
+    "subGroupSize": "spec.leaderWorkerTemplate.subGroupPolicy.subGroupSize",
+}
 _FINISHED_STATES: Final = ("Complete", "Completed", "Succeeded", "Failed")
 
 
 class CustomPodSet(CustomPart):
-    """Identical pods of one unit; `slice_size` of them belong to one child, such as a JobSet's Job."""
+    """Identical pods of one unit; `slice_size` of them belong to one child, such as a JobSet's Job.
+
+    Attributes
+    ----------
+    template_path : str
+        Where the original object has the template, for messages.
+    waits_for : str or None
+        The state that other pod sets must reach before the controller creates these pods.
+    pod_annotations : dict
+        The annotations that the controller adds.
+    shared_claims, volume_claim_templates : tuple
+        Templates of the claims that all pods of the workload share, and of those that each pod gets.
+    group_name, sub_group_size, excludes_leader
+        A replicated Job's `groupName`, and a LeaderWorkerSet's `subGroupPolicy`.
+    """
 
     name: str
     count: Count
     slice_size: Count = 1
     template: PodTemplateSpec
+    template_path: str = ""
+    waits_for: Literal["Ready", "Complete"] | None = None
+    pod_annotations: StringMap = Field(default_factory=dict)
+    shared_claims: tuple[PersistentVolumeClaim, ...] = ()
+    volume_claim_templates: tuple[PersistentVolumeClaim, ...] = ()
+    group_name: str = "default"
+    sub_group_size: Size | None = None
+    excludes_leader: Bool = False
 
 
 class CustomWorkloadSpec(CustomPart):
@@ -73,6 +110,16 @@ def to_custom_workload(raw: Mapping[str, Any], table: KindTable) -> dict[str, An
     return {key: raw[key] for key in ("apiVersion", "kind", "metadata") if key in raw} | {"spec": spec}
 
 
+def upstream_path(raw: Mapping[str, Any], path: str) -> str:
+    """Translate the path of a field in a reduced object into the path that the original object has."""
+    match = re.match(rf"spec\.{_REDUCED_FIELD}\[(\d+)\]\.(\w+)", path)
+    if match is None:
+        return path
+    template = value_at(raw["spec"][_REDUCED_FIELD][int(match[1])], "templatePath")
+    start = template if match[2] == "template" else _SETTING_PATHS.get(match[2])
+    return f"{start}{path[match.end() :]}" if start else "spec"
+
+
 def _has_finished(raw: Mapping[str, Any]) -> bool:
     if value_at(raw, "status.jobDeploymentStatus|status.phase") in _FINISHED_STATES:
         return True
@@ -86,10 +133,12 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
     """Yield the pod sets of a raw object, including those of the workloads that it wraps."""
     if (row.group, row.kind) == SPARK:
         raw = with_pod_templates(raw)
+    read_settings = _SETTINGS.get((row.group, row.kind))
+    settings: Iterator[dict[str, Any]] = read_settings(raw) if read_settings else repeat({})
     for paths in row.pod_sets:
-        yield from _pod_sets_at(raw, paths)
+        yield from (item | next(settings, {}) for item in _pod_sets_at(raw, paths))
     if row.wraps:
-        for _, key, entry in entries_at(raw, row.wraps):
+        for where, key, entry in entries_at(raw, row.wraps):
             inner = value_at(entry, "template")
             kind = str(value_at(inner, "kind"))
             if inner_row := table.row(kind, str(value_at(inner, "apiVersion"))):
@@ -101,6 +150,7 @@ def _pod_sets(raw: Mapping[str, Any], row: WorkloadKindSpec, table: KindTable) -
             else:
                 continue
             for item in sets:
+                item["templatePath"] = f"{where}template.{item['templatePath']}".rstrip(".")
                 yield item | {"name": f"{key}-{item['name']}", "count": copies * item["count"]}
 
 
@@ -122,6 +172,8 @@ def _pod_sets_at(raw: Mapping[str, Any], paths: PodSetPaths) -> Iterator[dict[st
         yield {
             "name": str(name).lower(),
             "count": 0 if suspended else count,
+            "templatePath": where
+            + next(p for p in paths.template.split("|") if value_at(entry, p) is template),
             "sliceSize": factors[-1],
             "template": {part: template[part] for part in ("metadata", "spec") if part in template},
         }

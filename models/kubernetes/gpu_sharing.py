@@ -6,6 +6,7 @@ Sources: KAI-Scheduler pkg/scheduler/api/{node_info,pod_info}; HAMi's protocol d
 pkg/scheduler/api/devices/nvidia/vgpu.
 """
 
+import re
 from typing import Final, NamedTuple
 
 import orjson
@@ -20,9 +21,13 @@ KAI_DEVICES: Final = "gpu-fraction-num-devices"
 KAI_MARKS: Final = (KAI_FRACTION, KAI_MEMORY, KAI_DEVICES)
 KAI_FRACTION_PATTERN: Final = r"\+?([0-9]{1,40}(\.[0-9]{0,40})?|\.[0-9]{1,40})([eE][-+]?[0-9]{1,3})?"
 """A pattern for the values of `KAI_MARKS`: the decimal spellings of Go's ParseFloat."""
+KAI_CONTAINER_MEMORY: Final = re.compile(r"nvidia\.com/container\.(.+)\.gpu-memory\.(request|limit)")
+"""The annotations that give one container's GPU memory as a quantity."""
 KAI_CARD: Final = "runai-gpu-group"
 """The pod label that names a shared card; with several cards, the prefix of labels."""
 CARD_MEMORY: Final = "nvidia.com/gpu.memory"
+HAMI_CORDON: Final = "hami.io/device-cordon"
+"""The node annotation that lists the cards that take no new pod."""
 HAMI_SCHEDULER: Final = "hami-scheduler"
 
 

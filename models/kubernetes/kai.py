@@ -4,7 +4,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field, field_validator
 
-from .base import shared
+from .base import Duration, shared
 from .custom import ClusterResource, Count, CustomPart, CustomResource, TopologySpec
 from .meta import Condition
 
@@ -20,7 +20,12 @@ TOPOLOGY: Final = "kai.scheduler/topology"
 REQUIRED: Final = "kai.scheduler/topology-required-placement"
 PREFERRED: Final = "kai.scheduler/topology-preferred-placement"
 MIN_MEMBER: Final = "kai.scheduler/batch-min-member"
+SKIP_GROUPER: Final = "kai.scheduler/skip-podgrouper"
+PREEMPTIBILITY: Final = "kai.scheduler/preemptibility"
+PREEMPTION_DELAY: Final = "kai.scheduler/preemption-delay"
+LAST_EVICTION: Final = "kai.scheduler/last-eviction-timestamp"
 
+PREEMPTIBILITIES: Final = ("preemptible", "non-preemptible", "semi-preemptible")
 _MAX_DEPTH: Final = 16  # of a tree of subgroups
 
 
@@ -54,6 +59,7 @@ class KaiGroupSpec(KaiGroup):
     priority_class_name: str = ""
     queue: str = ""
     preemptibility: Literal["", "preemptible", "non-preemptible", "semi-preemptible"] = ""
+    preemption_delay: Duration | None = None
 
     @field_validator("sub_groups")
     @classmethod

@@ -13,13 +13,16 @@ from .node import Taint
 from .quantity import AmountField
 
 NODE_POOL: Final = "karpenter.sh/nodepool"
-# Deprecated node labels, and the labels that Karpenter reads them as.
-_STABLE_LABELS: Final = {
+# Deprecated and CSI node labels, and the labels that Karpenter reads them as.
+LABEL_ALIASES: Final = {
     "beta.kubernetes.io/arch": "kubernetes.io/arch",
     "beta.kubernetes.io/os": "kubernetes.io/os",
     "beta.kubernetes.io/instance-type": "node.kubernetes.io/instance-type",
     "failure-domain.beta.kubernetes.io/zone": "topology.kubernetes.io/zone",
     "failure-domain.beta.kubernetes.io/region": "topology.kubernetes.io/region",
+    "topology.ebs.csi.aws.com/zone": "topology.kubernetes.io/zone",
+    "topology.disk.csi.azure.com/zone": "topology.kubernetes.io/zone",
+    "topology.gke.io/zone": "topology.kubernetes.io/zone",
 }
 
 
@@ -32,7 +35,7 @@ class PoolRequirement(NodeSelectorRequirement):
     @field_validator("key")
     @classmethod
     def _stable(cls, key: str) -> str:
-        return _STABLE_LABELS.get(key, key)
+        return LABEL_ALIASES.get(key, key)
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Whether labels satisfy the requirement."""

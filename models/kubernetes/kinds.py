@@ -24,7 +24,7 @@ from . import (
     workload_kinds,
 )
 from .config import KubeSchedulerConfiguration
-from .custom import CustomResource
+from .custom import CustomResource, UnmodelledKind
 from .custom_workloads import CustomWorkload, is_reduced
 from .kind_names import KIND_NAMES
 from .meta import KubeObject
@@ -65,6 +65,7 @@ _CUSTOM_MODELS: tuple[type[CustomResource], ...] = (
     coscheduling.CoschedulingPodGroup,
     karpenter.NodePool,
     workload_kinds.WorkloadKind,
+    UnmodelledKind,
 )
 
 CUSTOM_KINDS: dict[tuple[str, str], type[CustomResource]] = {

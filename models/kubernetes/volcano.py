@@ -81,12 +81,6 @@ class PartitionPolicy(CustomPart):
     network_topology: NetworkTopology | None = None
 
 
-class TaskDependencies(CustomPart):
-    """Tasks that must be ready before a task's pods are created."""
-
-    name: tuple[str, ...] = ()
-
-
 class LifecyclePolicy(CustomPart):
     """The action that a Job's controller takes after some events."""
 
@@ -103,7 +97,6 @@ class VolcanoTask(CustomPart):
     min_available: Count | None = None
     template: PodTemplateSpec
     partition_policy: PartitionPolicy | None = None
-    depends_on: TaskDependencies | None = None
     policies: tuple[LifecyclePolicy, ...] = ()
 
 
@@ -219,17 +212,12 @@ class QueueGuarantee(CustomPart):
     resource: dict[str, AmountField] = Field(default_factory=dict)
 
 
-class QueueAffinity(CustomPart):
-    """A queue's node affinity; only its presence is read."""
-
-
 class VolcanoQueueSpec(CustomPart):
     """The limits of a queue."""
 
     parent: str = ""
     capability: dict[str, AmountField] = Field(default_factory=dict)
     guarantee: QueueGuarantee = shared(QueueGuarantee())
-    affinity: QueueAffinity | None = None
 
 
 class VolcanoQueueStatus(CustomPart):

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Final
 
+from ..kubernetes.gpu_sharing import HAMI_CORDON
 from ..kubernetes.meta import ObjectMeta
 from ..kubernetes.node import ZONE, Node, NodeSpec, Taint
 
@@ -82,9 +83,8 @@ class NodeFactory:
         """Return a new, ready node."""
         template = self._template
         labels = self._labels | dict.fromkeys(self._name_label_keys, name)
-        meta = ObjectMeta(
-            name=name, labels=labels, annotations=template.metadata.annotations, creation_timestamp=now
-        )
+        retained = {key: text for key, text in template.metadata.annotations.items() if key != HAMI_CORDON}
+        meta = ObjectMeta(name=name, labels=labels, annotations=retained, creation_timestamp=now)
         taints = tuple(
             taint
             for taint in template.spec.taints

@@ -34,6 +34,7 @@ from ..kubernetes.resource_api import ResourceClaim, ResourceClaimTemplateSpec
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
+from .admission_plugins import AdmissionPlugins
 from .daemons import is_daemon
 from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
@@ -87,6 +88,7 @@ class PodFactory:
     def __init__(self, snapshot: Snapshot) -> None:
         self._snapshot = snapshot
         self.owners = Owners(snapshot)
+        self._plugins = AdmissionPlugins(snapshot, self.owners)
         self._priorities = PriorityClasses(snapshot.priority_classes)
         self._runtimes = {item.name: item for item in snapshot.runtime_classes}
         self._ranges: dict[str, list[LimitRange]] = defaultdict(list)
@@ -122,7 +124,7 @@ class PodFactory:
         return newest
 
     def with_admission_changes(self, pod: Pod, sibling: Pod | None = None) -> Pod:
-        """Apply LimitRange defaults, the RuntimeClass, and the webhook changes seen on a running sibling."""
+        """Apply the admission plugins, and the webhook changes seen on a running sibling."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
         if sibling := sibling or self._sibling_of(pod):
             pod = self._with_webhook_changes(pod, sibling)
@@ -133,7 +135,7 @@ class PodFactory:
                 node_selector=runtime.scheduling.node_selector | pod.spec.node_selector,
                 tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *runtime.scheduling.tolerations))),
             )
-        return pod
+        return self._plugins.applied(pod)
 
     def _sibling_of(self, pod: Pod) -> Pod | None:
         """Return a running pod of the same workload, or else of the workload above, such as a Deployment."""
@@ -241,7 +243,9 @@ class PodFactory:
     def admissible_copies(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
         """Return how many times admission accepts some objects, and why it rejects them after that."""
         for pod in (item for item in objects if isinstance(item, Pod)):
-            if reason := next(range_violations(pod, self._ranges[pod.namespace]), ""):
+            if reason := next(
+                range_violations(pod, self._ranges[pod.namespace]), ""
+            ) or self._plugins.rejection(pod):
                 return 0, reason
             runtime = self._runtimes.get(pod.spec.runtime_class_name or "")
             if runtime and not runtime.scheduling.node_selector.items() <= pod.spec.node_selector.items():
@@ -253,7 +257,9 @@ class PodFactory:
 
     def rejects_replacement(self, old: Pod) -> bool:
         """Whether admission rejects a pod's replacement even after the pod is gone."""
-        if not (self._snapshot.resource_quotas or self._ranges[old.namespace]):
+        if not (
+            self._snapshot.resource_quotas or self._ranges[old.namespace] or self._plugins.rejection(old)
+        ):
             return False
         self.quotas.charge([old], -1)
         accepted, _ = self.admissible_copies([self.replacement(old)])

@@ -23,6 +23,7 @@ from ...framework.state.state import State
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
+from ...models.lifecycle.daemon_sets import daemons_on
 from ...models.lifecycle.daemons import target_node
 from ...models.lifecycle.owners import Owners, active_pods, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
@@ -36,7 +37,6 @@ from ...models.lifecycle.rollouts import (
 )
 from ...models.lifecycle.surplus import deletion_rank, ordinal_of
 from ...models.results.what_if import Rollout
-from ...simulation.daemons import daemons_on
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence

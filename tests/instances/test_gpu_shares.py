@@ -4,7 +4,7 @@ import json
 
 import pytest
 import yaml
-from support.builders.ecosystem import obj, solve
+from support.builders.ecosystem import obj, placed_count, solve
 
 import kubestow
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
@@ -219,3 +219,57 @@ def test_pod_on_an_unhealthy_card_needs_a_healthy_one_after_a_drain():
     other = gpu_pod("other", {GPU: 1, HAMI.memory: 9000}, nodeName="spare")
     for objects, verdict in ((running, "possible"), ([*running, other], "impossible")):
         assert kubestow.drain(snapshot_of(objects), ["n"], workers=1).answer.verdict == verdict
+
+
+def with_cordon(node, cards):
+    node["metadata"]["annotations"]["hami.io/device-cordon"] = cards
+    return node
+
+
+def holder(name, cores):
+    limits = {GPU: 1, HAMI.memory: 1000, HAMI.cores: cores}
+    return gpu_pod(name, limits, {HAMI.allocated: f"GPU-acme0,NVIDIA,1000,{cores}:;"}, nodeName="n")
+
+
+def gpu_quota(resource, limit):
+    return obj("v1", "ResourceQuota", "acme", hard={f"limits.{resource}": limit})
+
+
+@pytest.mark.parametrize(
+    "cluster, request_, placed",
+    [
+        ([with_cordon(hami_node("n", 2), "GPU-acme1")], {"mem": 9000}, 1),
+        ([with_cordon(hami_node("n", 2), "GPU-acme0, GPU-acme1")], {}, 0),
+        ([hami_node("n", 2), holder("r", 0)], {"mem": 1000, "cores": 100}, 1),
+        ([hami_node("n", 1), holder("r", 100)], {"mem": 1000}, 0),
+        ([hami_node("n", 1), holder("r", 50), holder("s", 50)], {"mem": 1000}, 0),
+        ([hami_node("n", 1), holder("r", 99)], {"mem": 1000}, 3),
+        ([hami_node("n", 2), holder("r", 0), gpu_quota(HAMI.memory, 4000)], {"mem": 1000, "cards": 2}, 1),
+        ([hami_node("n", 3), gpu_quota(HAMI.memory, 8000)], {"mem_percentage": 25}, 2),
+        ([hami_node("n", 3), gpu_quota(HAMI.cores, 250)], {}, 2),
+    ],
+)
+def test_hami_honours_cordons_exclusive_cores_and_quotas(cluster, request_, placed):
+    assert placed_count([*cluster, *numbered(hami_pod, 3, **request_)]) == placed
+
+
+@pytest.mark.slow
+def test_suggest_raises_a_hami_quota():
+    objects = [hami_node("n", 1), gpu_quota(HAMI.memory, 1000), hami_pod("p", mem=3000)]
+    assert "kubectl patch resourcequota acme -n default" in str(
+        kubestow.suggest(snapshot_of(objects), workers=1)
+    )
+
+
+def container_memory(**bounds):
+    return {f"nvidia.com/container.main.gpu-memory.{bound}": text for bound, text in bounds.items()}
+
+
+@pytest.mark.parametrize("bounds, placed", [({"request": "6Gi", "limit": "12Gi"}, 2), ({"limit": "12Gi"}, 1)])
+def test_kai_container_memory_is_the_request_or_else_the_limit(bounds, placed):
+    assert placed_count([kai_node("n", 1), *numbered(gpu_pod, 3, None, container_memory(**bounds))]) == placed
+
+
+def test_invalid_kai_container_memory_is_refused():
+    with pytest.raises(InputError, match=r"gpu-memory\.request.*must be a positive amount"):
+        snapshot_of([kai_node("n", 1), gpu_pod("p", None, container_memory(request="lots"))])

@@ -58,7 +58,8 @@ def test_names_used_by_csi_migration_are_kept():
     [
         ("topology.kubernetes.io/zone", True),
         ("node.kubernetes.io/unreachable", True),
-        ("scheduling.x-k8s.io/anything", False),
+        ("cluster.x-k8s.io/anything", False),
+        ("scheduling.x-k8s.io/anything", True),
         ("pod-template-hash", True),
         ("app", False),
         ("acme.com/team", False),
@@ -68,5 +69,5 @@ def test_names_used_by_csi_migration_are_kept():
         ("node-role.kubernetes.io/control-plane", True),
     ],
 )
-def test_only_kubernetes_label_keys_are_well_known(key, stays):
+def test_only_keys_of_kubernetes_and_supported_projects_are_well_known(key, stays):
     assert well_known(key) == stays

@@ -9,7 +9,7 @@ from kubestow.instances.parsing.documents import read_documents
 from kubestow.instances.parsing.field_pruning import pruned
 from kubestow.instances.parsing.files import read_files
 from kubestow.instances.parsing.unknown_fields import unknown_fields
-from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS, UNMODELLED_MARKS
+from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
 from kubestow.models.kubernetes.kinds import find_kind
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.validation import read
@@ -73,7 +73,7 @@ def test_pruning_keeps_only_read_fields(raw, remaining):
 
 
 def test_read_annotations_have_prefix_except_known_ones():
-    assert {key for key in READ_ANNOTATIONS if "/" not in key} - UNMODELLED_MARKS == {
+    assert {key for key in READ_ANNOTATIONS if "/" not in key} == {
         "vpaUpdates",
         "pod-group-name",
         *("gpu-fraction", "gpu-memory", "gpu-fraction-num-devices"),

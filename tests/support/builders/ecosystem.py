@@ -1,6 +1,11 @@
 """Raw objects of Kueue, Volcano, KAI and Karpenter. Each pod takes one core."""
 
+import json
+
+from click.testing import CliRunner
+
 import kubestow
+from kubestow.cli import main
 from kubestow.instances.manifests import snapshot_of
 
 BLOCK, RACK, HOST = "acme.io/block", "acme.io/rack", "kubernetes.io/hostname"
@@ -73,3 +78,48 @@ def hypernode(name, tier, *selectors):
 
 def solve(objects, **options):
     return kubestow.solve(snapshot_of(objects, **options), workers=1)
+
+
+def replicated_job(name, size=1, pod=None, **fields):
+    spec = {"parallelism": size, "completions": size, "template": pod or template()}
+    return {"name": name, "template": {"spec": spec}, **fields}
+
+
+def job_set(*jobs, meta=None, **spec):
+    return obj("jobset.x-k8s.io/v1alpha2", "JobSet", "acme", meta, replicatedJobs=list(jobs), **spec)
+
+
+def leader_set(size, replicas=1, meta=None, **group):
+    group = {"size": size, "workerTemplate": template(), **group}
+    version = "leaderworkerset.x-k8s.io/v1"
+    return obj(version, "LeaderWorkerSet", "acme", meta, replicas=replicas, leaderWorkerTemplate=group)
+
+
+def quota_queue(cores, name="acme"):
+    """Return a ClusterQueue in a Cohort, with its flavor and a LocalQueue of this name."""
+    flavor = {"name": "acme", "resources": [{"name": "cpu", "nominalQuota": cores}]}
+    groups = [{"coveredResources": ["cpu"], "flavors": [flavor]}]
+    return [
+        kueue("ResourceFlavor", "acme"),
+        kueue("Cohort", "acme"),
+        kueue("ClusterQueue", "acme", namespaceSelector={}, cohortName="acme", resourceGroups=groups),
+        kueue("LocalQueue", name, clusterQueue="acme"),
+    ]
+
+
+def with_saved_copies(objects):
+    """Return some objects, their snapshot and their anonymous snapshot."""
+    copies = [objects]
+    for flags in ([], ["--anonymise"]):
+        result = CliRunner().invoke(main, ["snapshot", "-", *flags], input=json.dumps(objects))
+        assert result.exit_code == 0, result.output
+        copies.append(json.loads(result.stdout)["items"])
+    return copies
+
+
+def placed_count(objects, **options):
+    """Count the pods of the best plan, which must be unconditional and as many in each saved copy."""
+    results = [solve(copy, **options) for copy in with_saved_copies(objects)]
+    assert [result.conditions for result in results] == [(), (), ()]
+    [count] = {len(result.plan.placed()) for result in results}
+    return count

@@ -1,0 +1,108 @@
+"""Look up keys, fields and kinds in the support tables.
+
+An *unmodelled name* is a key, a field as `Kind.spec.path`, or a kind as `Kind`.
+"""
+
+from collections.abc import Iterator, Mapping
+from functools import lru_cache
+from typing import Any, Final, NamedTuple
+
+from .node_tables import HAMI, KARPENTER
+from .operator_tables import JOBSET, LEADER_WORKER_SET
+from .queue_tables import COSCHEDULING, KAI, KUEUE, VOLCANO
+from .table import Names, Project
+
+OTHERS: Final = Project(
+    name="Other schedulers",
+    keys=Names(unmodelled="gang.scheduling.koordinator.sh/name yunikorn.apache.org/task-group-name"),
+    kinds=Names(unmodelled="ElasticQuota.* NodeResourceTopology.* Queue.* Reservation.*"),
+)
+"""Known rules of projects that have no adapter. Their kinds may affect any pod."""
+
+PROJECTS: Final = (JOBSET, LEADER_WORKER_SET, KUEUE, VOLCANO, KAI, COSCHEDULING, HAMI, KARPENTER, OTHERS)
+
+GPU_PREFIX: Final = "nvidia.com/"
+"""HAMi and KAI share this prefix with other software, so it is theirs only in annotations of their pods."""
+
+_FIELDS: Final = {kind: names for project in PROJECTS for kind, names in project.fields.items()}
+_UNSET: Final[tuple[object, ...]] = ("", [], 0)
+
+
+class KeySupport(NamedTuple):
+    """The project of a key, whether the key is unmodelled, and the values for which it has no effect."""
+
+    project: Project
+    is_unmodelled: bool
+    neutral: tuple[object, ...] = ()
+
+
+@lru_cache(maxsize=256)
+def project_of_domain(domain: str) -> Project | None:
+    """Return the project that owns an API group or key prefix."""
+    return next((project for project in PROJECTS if project.owns(domain)), None)
+
+
+def is_project_group(group: str) -> bool:
+    """Whether an API group belongs to a project, or has a kind that a table lists."""
+    listed = (name.partition(".")[2] for project in PROJECTS for name in project.kinds.support)
+    return project_of_domain(group) is not None or group in listed
+
+
+@lru_cache(maxsize=1 << 14)
+def key_support(key: str) -> KeySupport | None:
+    """Classify the key of a label or annotation; None if it belongs to no project."""
+    for project in PROJECTS:
+        keys = project.keys
+        if entry := keys.entry(key):
+            return KeySupport(project, keys.support[entry] == "unmodelled", keys.neutral.get(entry, ()))
+    owner = project_of_domain(key.rpartition("/")[0])
+    return KeySupport(owner, is_unmodelled=True) if owner else None
+
+
+def unmodelled_keys(entries: Mapping[str, Any]) -> list[str]:
+    """Return the unmodelled keys among some labels or annotations."""
+    return [
+        key
+        for key in entries
+        if (support := key_support(key)) and support.is_unmodelled and entries[key] not in support.neutral
+    ]
+
+
+def is_reported(key: str, value: object) -> bool:
+    """Whether an annotation may become a condition, so that a snapshot must keep its key."""
+    return bool(unmodelled_keys({key: value})) or (key.startswith(GPU_PREFIX) and not key_support(key))
+
+
+@lru_cache(maxsize=256)
+def project_of_unmodelled_kind(kind: str, group: str) -> Project | None:
+    """Return the project of a kind that is not read, unless it is harmless or belongs to none."""
+    for project in PROJECTS:
+        if entry := project.kinds.entry(f"{kind}.{group}"):
+            return project if project.kinds.support[entry] == "unmodelled" else None
+    return project_of_domain(group)
+
+
+def unmodelled_fields(raw: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the unmodelled names in the spec of a raw object, if its kind has a table."""
+    kind, group = raw.get("kind"), str(raw.get("apiVersion")).partition("/")[0]
+    if names := _FIELDS.get(f"{kind}.{group}"):
+        yield from _unmodelled_below(names, raw.get("spec"), "", f"{kind}.spec.")
+
+
+def _unmodelled_below(names: Names, part: Any, parent: str, prefix: str) -> Iterator[str]:
+    for item in part if isinstance(part, list) else [part]:
+        for field, value in item.items() if isinstance(item, dict) else ():
+            if value is None:
+                continue
+            path = f"{parent}{field}"
+            support = names.support.get(path)
+            if path in names.parents:
+                yield from _unmodelled_below(names, value, f"{path}.", prefix)
+            elif support is None or (
+                support == "unmodelled" and value not in (*_UNSET, *names.neutral.get(path, ()))
+            ):
+                yield prefix + path
+            elif field == "metadata" and isinstance(value, dict):  # of the Jobs or nodes that it creates
+                for entries in (value.get("labels"), value.get("annotations")):
+                    if isinstance(entries, dict):
+                        yield from unmodelled_keys({str(key): text for key, text in entries.items()})

@@ -1,0 +1,188 @@
+"""Find the unmodelled rules that apply to a pod, by their names (see `projects`).
+
+A rule applies if it is on the pod or on an object that governs it (`references`). Rules on shared objects,
+such as nodes, have a *scope*: they apply to all pods of one project, or to all with a ResourceClaim.
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+from fnmatch import fnmatchcase
+from functools import cached_property
+from typing import Final
+
+from ..kubernetes import jobset, lws
+from ..kubernetes.annotations import UNMODELLED
+from ..kubernetes.controllers import Namespace
+from ..kubernetes.custom import UnmodelledKind
+from ..kubernetes.custom_workloads import CustomWorkload
+from ..kubernetes.gpu_sharing import SHARE_CLAIM
+from ..kubernetes.karpenter import NodePool
+from ..kubernetes.kueue import KueueWorkload
+from ..kubernetes.meta import KubeObject
+from ..kubernetes.node import Node
+from ..kubernetes.pod import Pod, PodTemplateSpec
+from ..kubernetes.resource_api import DeviceClass, DeviceTaintRule, ResourceSlice
+from ..kubernetes.volcano import HyperNode, VolcanoJob
+from ..kubernetes.workload_kinds import KindTable
+from ..lifecycle.owners import PodOwner
+from ..snapshot import OBJECT_FIELDS, Snapshot
+from .node_tables import HAMI, KARPENTER
+from .projects import (
+    GPU_PREFIX,
+    OTHERS,
+    PROJECTS,
+    key_support,
+    project_of_domain,
+    project_of_unmodelled_kind,
+    unmodelled_keys,
+)
+from .queue_tables import KAI, VOLCANO
+from .references import References
+
+# Scopes besides the names of projects.
+_ALL_PODS: Final = OTHERS.name
+_DEVICES: Final = "devices"
+_SCHEDULERS: Final = {project.scheduler: project.name for project in PROJECTS if project.scheduler}
+# These are modelled for new pods. The replacement of a running pod cannot follow its group to a new domain.
+_UNMODELLED_IN_MOVES: Final = (jobset.EXCLUSIVE, lws.EXCLUSIVE)
+
+
+def names_on(item: KubeObject | PodTemplateSpec) -> list[str]:
+    """Return the unmodelled keys and fields of an object."""
+    labels, annotations = item.metadata.labels, item.metadata.annotations
+    return [*unmodelled_keys(labels), *unmodelled_keys(annotations), *annotations.get(UNMODELLED, "").split()]
+
+
+def with_names(pod: Pod, names: Sequence[str]) -> Pod:
+    """Return a pod that itself has some unmodelled rules."""
+    annotations = pod.metadata.annotations | {UNMODELLED: " ".join(names)}
+    metadata = pod.metadata.model_copy(update={"annotations": annotations})
+    return pod.model_copy(update={"metadata": metadata}) if names else pod
+
+
+def cause_of(name: str) -> str:
+    """Return the cause of the condition for an unmodelled name."""
+    kind, _, path = name.partition(".")
+    if not kind[:1].isupper():
+        return f"not modelled: {name}"
+    return f"not modelled: the {kind} field {path}" if path else f"not modelled: {kind} objects"
+
+
+def is_declared_harmless(name: str, snapshot: Snapshot) -> bool:
+    """Whether the user declared a name harmless. A field also matches by the end of its path."""
+    is_field = name[:1].isupper()
+    return any(
+        fnmatchcase(name, pattern) or (is_field and fnmatchcase(name, f"*.{pattern}"))
+        for pattern in snapshot.harmless
+    )
+
+
+class UnmodelledRules:
+    """The unmodelled rules of a snapshot, and of `new_objects` that are not in it."""
+
+    def __init__(self, snapshot: Snapshot, new_objects: Iterable[KubeObject] = ()) -> None:
+        self._snapshot = snapshot
+        fields = (name for model, name in OBJECT_FIELDS.items() if model is not Pod)
+        self._objects: list[KubeObject] = [item for name in fields for item in getattr(snapshot, name)]
+        self._objects += (*snapshot.custom_resources, *new_objects)
+        self._inherited: dict[int, tuple[set[str], set[str]]] = {}  # names and scopes, by an object's id
+
+    def names(self, pod: Pod) -> list[str]:
+        """Return the rules that could change where a pod runs, except those declared harmless."""
+        names, annotations = set(names_on(pod)), pod.metadata.annotations
+        gpu_keys = [key for key in annotations if key.startswith(GPU_PREFIX) and not key_support(key)]
+        if gpu_keys and _scopes(pod) & {HAMI.name, KAI.name, VOLCANO.name}:
+            names.update(gpu_keys)
+        if pod.spec.node_name:
+            names.update(key for key in _UNMODELLED_IN_MOVES if key in annotations)
+        if self._names_by_object or self._shared:
+            scopes = _scopes(pod)
+            for item in self._references.direct(pod):
+                inherited_names, inherited_scopes = self._inherited_from(item)
+                names |= inherited_names
+                scopes |= inherited_scopes
+            scopes.discard(KARPENTER.name)  # it places no pods, so its rules matter only for purchases
+            for scope in scopes:
+                names.update(self.shared(scope), self.shared(scope, pod.namespace))
+        return sorted(name for name in names if not is_declared_harmless(name, self._snapshot))
+
+    def all_names(self) -> list[str]:
+        """Return the rules that could apply to any present or future pod, except those declared harmless."""
+        names = {name for rules in self._shared.values() for name in rules} - self.shared(KARPENTER.name)
+        for item in (*self._objects, *self._snapshot.pods):
+            if not isinstance(item, Node | NodePool):
+                names.update(names_on(item), *map(names_on, _templates(item)))
+        return sorted(name for name in names if not is_declared_harmless(name, self._snapshot))
+
+    def shared(self, scope: str, namespace: str = "") -> set[str]:
+        """Return the rules of a scope that are on cluster-wide objects, or on one Namespace."""
+        return self._shared.get((scope, namespace), set())
+
+    @cached_property
+    def _references(self) -> References:
+        return References(self._snapshot, self._objects)
+
+    @cached_property
+    def _names_by_object(self) -> dict[int, list[str]]:
+        """The rules of the objects that have any, by id. On most clusters there are none."""
+        return {id(item): names for item in self._objects if (names := names_on(item))}
+
+    def _inherited_from(self, start: KubeObject) -> tuple[set[str], set[str]]:
+        if id(start) not in self._inherited:
+            objects = self._references.reachable(start)
+            self._inherited[id(start)] = (
+                {name for item in objects for name in self._names_by_object.get(id(item), ())},
+                {scope for item in objects for scope in _scopes(item)},
+            )
+        return self._inherited[id(start)]
+
+    @cached_property
+    def _shared(self) -> dict[tuple[str, str], set[str]]:
+        shared = defaultdict(set)
+        for scope, namespace, name in self._shared_rules():
+            shared[scope, namespace].add(name)
+        return shared
+
+    def _shared_rules(self) -> Iterator[tuple[str, str, str]]:
+        """Yield the scope, namespace and name of each rule on a shared object."""
+        for item in self._objects:
+            for name in self._names_by_object.get(id(item), ()):
+                if isinstance(item, Node | Namespace):
+                    scope = support.project.name if (support := key_support(name)) else _ALL_PODS
+                    yield scope, item.name if isinstance(item, Namespace) else "", name
+                elif isinstance(item, HyperNode):
+                    yield VOLCANO.name, "", name
+                elif isinstance(item, ResourceSlice | DeviceClass | DeviceTaintRule):
+                    yield _DEVICES, "", name
+        custom = self._snapshot.custom_resources
+        for spec in (item.spec for item in custom if isinstance(item, UnmodelledKind)):
+            project = project_of_unmodelled_kind(spec.kind, spec.group)
+            if project and not KindTable(custom).row(spec.kind, spec.group):
+                yield project.name, "", spec.kind
+        for pod in self._snapshot.pods:  # anti-affinity also restricts other pods
+            if (names := pod.metadata.annotations.get(UNMODELLED)) and not pod.is_terminal:
+                yield from ((_ALL_PODS, "", name) for name in names.split() if "podAntiAffinity.req" in name)
+
+
+def _templates(item: KubeObject) -> list[PodTemplateSpec]:
+    if isinstance(item, CustomWorkload):
+        return [pod_set.template for pod_set in item.spec.reduced_pod_sets]
+    if isinstance(item, KueueWorkload):
+        return [pod_set.template for pod_set in item.spec.pod_sets]
+    if isinstance(item, VolcanoJob):
+        return [task.template for task in item.spec.tasks]
+    return [item.spec.template] if isinstance(item, PodOwner) and item.spec.template else []
+
+
+def _scopes(item: KubeObject) -> set[str]:
+    """Return the scopes that an object puts its pods in."""
+    supports = map(key_support, (*item.metadata.labels, *item.metadata.annotations))
+    scopes = {_ALL_PODS, *(support.project.name for support in supports if support)}
+    if project := project_of_domain(item.api_version.partition("/")[0]):
+        scopes.add(project.name)
+    if isinstance(item, Pod):
+        scopes.add(_SCHEDULERS.get(item.spec.scheduler_name, _ALL_PODS))
+        scopes.update(
+            HAMI.name if entry.name == SHARE_CLAIM else _DEVICES for entry in item.spec.resource_claims
+        )
+    return scopes

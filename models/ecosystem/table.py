@@ -1,0 +1,94 @@
+"""The form of a support table, which classifies the fields, keys and kinds of one project.
+
+A *key* is that of a label or annotation. A field's *path* starts below `spec` and has no list indices. Tables
+list names separated by spaces, with braces for a common prefix: `a.{b c}` stands for `a.b a.c`.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from functools import cached_property
+from typing import Literal, get_args
+
+Support = Literal["modelled", "partial", "harmless", "unmodelled"]
+
+
+def expanded(text: str) -> Iterator[str]:
+    """Yield the names in a table's list."""
+    prefixes: list[str] = []
+    for token in re.findall(r"[^\s{}]+\{?|\}", text):
+        if token == "}":
+            prefixes.pop()
+        elif token.endswith("{"):
+            prefixes.append(token[:-1])
+        else:
+            yield "".join(prefixes) + token
+
+
+@dataclass(frozen=True, eq=False)
+class Names:
+    """Names by their support. A name that is not listed is unmodelled; `*` matches any text.
+
+    Attributes
+    ----------
+    partial : str
+        Names for which an adapter reports a condition only if the cluster's state makes them matter.
+    harmless : str
+        Names that cannot change which placements are allowed: bookkeeping, later events and preferences.
+    neutral : mapping
+        The values for which an unmodelled name has no effect.
+    """
+
+    modelled: str = ""
+    partial: str = ""
+    harmless: str = ""
+    unmodelled: str = ""
+    neutral: Mapping[str, tuple[object, ...]] = field(default_factory=dict)
+
+    @cached_property
+    def support(self) -> dict[str, Support]:
+        """The support of each listed name."""
+        return {name: level for level in get_args(Support) for name in expanded(getattr(self, level))}
+
+    @cached_property
+    def parents(self) -> frozenset[str]:
+        """The paths that have listed paths below them."""
+        return frozenset(name[: dot.start()] for name in self.support for dot in re.finditer(r"\.", name))
+
+    def entry(self, name: str) -> str:
+        """Return the listed name or pattern that covers a name; empty if there is none."""
+        if name in self.support:
+            return name
+        return next((item for item in self.support if "*" in item and fnmatchcase(name, item)), "")
+
+
+@dataclass(frozen=True, kw_only=True, eq=False)
+class Project:
+    """The support table of one project.
+
+    Attributes
+    ----------
+    version : str
+        The upstream release that the table describes. It also has the names of earlier releases.
+    domains : tuple of str
+        The project owns these API groups and key prefixes, and their subdomains.
+    scheduler : str
+        The default `schedulerName` of its pods.
+    fields : mapping
+        The fields of each kind that is read, by `Kind.group`.
+    kinds : Names
+        Its other kinds, as `Kind.group`.
+    """
+
+    name: str
+    version: str = ""
+    domains: tuple[str, ...] = ()
+    scheduler: str = ""
+    fields: Mapping[str, Names] = field(default_factory=dict)
+    keys: Names = field(default_factory=Names)
+    kinds: Names = field(default_factory=Names)
+
+    def owns(self, domain: str) -> bool:
+        """Whether an API group or key prefix is the project's."""
+        return any(domain == item or domain.endswith(f".{item}") for item in self.domains)

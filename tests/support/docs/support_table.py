@@ -1,0 +1,55 @@
+"""The support table in docs/quotas.md.
+
+To update it:
+
+    PYTHONPATH=tests python -m support.docs.support_table --write
+"""
+
+from kubestow.models.ecosystem.projects import PROJECTS
+from kubestow.models.ecosystem.table import expanded
+from support.docs.marked_page import replace_between_marks, run_generator
+from support.paths import ROOT
+
+PAGE = ROOT / "docs/quotas.md"
+MARK = "support"
+
+
+def cell(project, level):
+    """List a project's names of one level of support: fields by kind, keys by prefix, then kinds."""
+    groups = {
+        kind.partition(".")[0]: list(expanded(getattr(names, level)))
+        for kind, names in project.fields.items()
+    }
+    for key in expanded(getattr(project.keys, level)):
+        prefix, slash, name = key.rpartition("/")
+        groups.setdefault(prefix + slash or "the key", []).append(name)
+    groups["any"] = [kind.partition(".")[0] for kind in expanded(getattr(project.kinds, level))]
+    return "; ".join(f"{title} `{'`, `'.join(names)}`" for title, names in groups.items() if names)
+
+
+def table():
+    lines = [
+        "| Project | Names modelled, harmless | Conditional in some states | Conditional if set |",
+        "|---|---|---|---|",
+    ]
+    for project in PROJECTS:
+        levels = [
+            level for names in (*project.fields.values(), project.keys) for level in names.support.values()
+        ]
+        cells = (
+            f"{project.name} {project.version}".strip(),
+            f"{levels.count('modelled')}, {levels.count('harmless')}",
+            cell(project, "partial"),
+            cell(project, "unmodelled"),
+        )
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(["", *lines, "", ""])
+
+
+def updated_page(page):
+    """Return the page with its table up to date."""
+    return replace_between_marks(page, MARK, table())
+
+
+if __name__ == "__main__":
+    run_generator(PAGE, __doc__.partition("\n")[0], updated_page)
