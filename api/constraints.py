@@ -97,7 +97,7 @@ def constraint(
         raise ExtensionError(f"the filter {name} and the family {family.name} must have the same name")
     entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
     install = partial(_install_plugin, f"constraint {name}", entry, plugin, family, hints)
-    with registered(Extension("constraint", name, install)), _shipped(entry, plugin, family):
+    with registered(Extension("constraint", name, install)):
         yield
 
 
@@ -116,7 +116,7 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1) -> Iterator[None]:
     require_integer("weight", weight, 1)
     entry = PluginEntry(name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight)
     install = partial(_install_plugin, f"score plugin {name}", entry, plugin)
-    with registered(Extension("score plugin", name, install)), _shipped(entry, plugin):
+    with registered(Extension("score plugin", name, install)):
         yield
 
 
@@ -183,19 +183,6 @@ def tier(
         )
     custom = tiers.CustomTier(name, sense, value, encode, before, traits)
     with registered(Extension("tier", name, partial(_install_tier, custom))):
-        yield
-
-
-@contextmanager
-def _shipped(*parts: Any) -> Iterator[None]:
-    """Make a plugin known to the solver's workers."""
-    from ..solver import extensions
-
-    module: Any = extensions
-    with ExitStack() as stack:
-        if getattr(module, "Extension", Extension) is not Extension:
-            module.ACTIVE.append(module.Extension(*parts))
-            stack.callback(module.ACTIVE.pop)
         yield
 
 

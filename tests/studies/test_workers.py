@@ -8,6 +8,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from support.docs.extensions import EXAMPLE
 
 import kubestow as ks
 from kubestow.encoders.family import Family
@@ -93,6 +94,30 @@ def test_dask_study_survives_worker_loss_and_file_edits(first_node_rejected, das
     placed_by_scheduler = {row.scheduler: row.value for row in rows if row.number == 0}  # the first tier
     # With a rejected and b cordoned, one pod fits. With the edited file, which cordons a, two would.
     assert placed_by_scheduler == {"optimal": 1, "greedy": 1}
+
+
+@pytest.mark.slow
+def test_every_kind_of_extension_reaches_a_dask_worker(dask):
+    _, address = dask("scheduler", "--port=0", wait_for="Scheduler at")
+    dask("worker", address, "--nthreads=1", "--no-nanny", "--local-directory=.", wait_for="Registered to")
+
+    def on_grid(cluster):
+        """Return the number of pods that the optimum and greedy place on the grid's feed."""
+        with ks.tier("onGrid", "min", EXAMPLE.on_grid, EXAMPLE.encode_on_grid):
+            [row] = ks.Study([cluster], engine="dask", dask=address).run().study.instances
+        assert row.status == "OPTIMAL", row.error
+        return row.tiers[-1].optimal, row.tiers[-1].greedy
+
+    four = ks.cluster(EXAMPLE.nodes, EXAMPLE.database.times(4))
+    with ks.constraint(EXAMPLE.SolarOnly, hints=EXAMPLE.SolarHints):
+        assert on_grid(four) == (0, 0)
+    with ks.constraint(EXAMPLE.PowerFeed, EXAMPLE.POWER):
+        assert on_grid(four) == (2, 2)
+    with ks.score_plugin(EXAMPLE.PreferUsed, weight=5):
+        assert on_grid(four) == (0, 4)
+    with ks.placement_plugin(EXAMPLE.OneFeed):
+        assert on_grid(EXAMPLE.gang) == (0, 0)
+    assert on_grid(four) == on_grid(EXAMPLE.gang) == (0, 3)
 
 
 def test_unpicklable_object_is_rejected():
