@@ -16,11 +16,8 @@ INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --co
 PYTHONS ?= $(PYTHON)
 # Test processes, one per core by default: make test JOBS=4.
 JOBS   ?= auto
-# The part of the full sweeps that `make test-sweep` runs: make test-sweep SLICE=3/12. By default it is chosen by a
-# checksum of the code that the sweeps test, so it rotates with each change there and is the same on every machine.
-SLICES := 12
-SWEPT  := encoders framework planners solver
-SLICE  ?= $(shell find $(SWEPT) -name '*.py' | LC_ALL=C sort | xargs cat | cksum | awk '{print $$1 % $(SLICES) + 1}')/$(SLICES)
+# The part of the full sweeps that `make test-sweep` runs: make test-sweep SLICE=3/12. CI runs this one.
+SLICE  ?= 1/12
 # The tests of `make coverage`: make coverage TESTS=tests/solver.
 TESTS  ?= tests
 # The control plane of `make test-cluster`, from conda-forge: make test-cluster KUBE_VERSION=1.34.3 CONDA=mamba.
@@ -35,7 +32,7 @@ TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test test-all lint types unit test-slow test-sweep coverage hooks test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
+.PHONY: help install solve test test-all lint types unit test-slow test-sweep test-wide coverage hooks test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
@@ -80,10 +77,14 @@ test-slow: $(STAMP) ## only the tests that `make test` omits
 	@$(COMPILE)
 	$(BIN)/pytest -q -n $(JOBS) -m slow
 
-test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by the source code or by SLICE
+test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by SLICE
 	@$(COMPILE)
-	@echo "To repeat this run: make test-sweep SLICE=$(SLICE)"
 	$(BIN)/pytest -q -n $(JOBS) --sweep-slice $(SLICE)
+
+test-wide: $(STAMP) ## all sweeps, and the search for false bounds on mid-size rounds (hours)
+	@$(COMPILE)
+	$(BIN)/pytest -q -n $(JOBS) --sweep-slice 1/1
+	$(BIN)/python -m benchmarks bounds
 
 coverage: $(STAMP) ## the quick tests with line and branch coverage, reported in build/coverage
 	@$(COMPILE)

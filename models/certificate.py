@@ -10,18 +10,27 @@ from typing import Final
 from .plan_model import PlanModel
 
 POOL_RELAXATION_VERSION: Final = 2
-"""The latest version of the relaxation that aggregates nodes into pools.
+"""The version of the relaxation that aggregates nodes into pools, which is the default in a document.
 
 Any change to a row or its name needs a new number.
 """
 
-NODE_RELAXATION: Final = 4
-"""The latest version of the relaxation that has one knapsack for each node."""
-
 FIRST_NODE_RELAXATION: Final = 3
-"""Its first version, which does not count evictions on shared devices device by device."""
+"""The relaxation that has one knapsack for each node."""
 
-VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, FIRST_NODE_RELAXATION, NODE_RELAXATION)
+NODE_RELAXATION: Final = 4
+"""Version 3 with quotas, pod affinity, and evictions on shared devices."""
+
+POOLS_WITH_GROUPS: Final = 5
+"""Version 2 with quotas, trees of groups, their domains, and groups that are evicted whole."""
+
+VERIFIABLE_RELAXATIONS: Final = (
+    1,
+    POOL_RELAXATION_VERSION,
+    FIRST_NODE_RELAXATION,
+    NODE_RELAXATION,
+    POOLS_WITH_GROUPS,
+)
 """The versions that `check` can rebuild. In version 1, every victim needs a preemptor of higher priority."""
 
 

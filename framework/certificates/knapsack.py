@@ -64,7 +64,7 @@ class ConditionalLimits(NamedTuple):
     """Conditional limits among the items, from anti-affinity and topology spread.
 
     If an item that `carries` rule r is selected, at most `spare[r]` items that the rule `counts` may be
-    selected. `counts` and `carries` are int64[J, R] of 0 and 1, for J items and R rules.
+    selected. `counts` and `carries` are int64[J, R], in pods per item, for J items and R rules.
     """
 
     counts: Ints

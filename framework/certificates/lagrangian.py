@@ -26,13 +26,14 @@ import numpy as np
 
 from ..planning.measures.weights import weights_of
 from ..rules.eviction_units import eviction_units
+from .affinity import with_bundles
 from .claims import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
-from .knapsack import Items, Knapsack
+from .knapsack import ConditionalLimits, Items, Knapsack
 from .quotas import Quotas
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ..definitions.arrays import Ints
     from .ceilings import Ceiling
@@ -45,6 +46,8 @@ _DOMAIN_ROW: Final = re.compile(
 )
 # The prefixes of the rows whose multipliers may be negative.
 _SIGNED: Final = ("pod[", "unit[")
+# With larger profits, that of a bundle could overflow.
+_MAX_BUNDLED_PROFIT: Final = 2**57
 
 
 class Lagrangian:
@@ -93,6 +96,7 @@ class Lagrangian:
         self._add_gang_domains()
         self._add_whole_group_evictions()
         self._add_quotas()
+        self._add_affinities()
         self._add_domain_rows()
         # Charge every eviction here. A victim that remains earns its cost back as profit.
         self.constant += sum(self._eviction_cost[placement_limits.victims].tolist())
@@ -101,11 +105,23 @@ class Lagrangian:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placement_limits = self._model, self._placement_limits
         profitable = np.flatnonzero(self._class_profit > 0)
-        classes = np.union1d(profitable, list(self._local_profit)).astype(np.int64)
+        classes = np.union1d(
+            profitable, [*self._local_profit, *(each.matching[0] for each in model.bundled)]
+        ).astype(np.int64)
         profits = np.repeat(self._class_profit[classes, None], model.cluster.n_nodes, axis=1)
         for cls, local in self._local_profit.items():
             profits[np.searchsorted(classes, cls)] += local
         copies = (placement_limits.copies[classes] * (profits > 0)).T  # by node, then position in `classes`
+        pairs = defaultdict(list)  # by node: the positions of a carrier and of the match that it needs
+        for affinity in model.bundled if np.abs(profits).max(initial=0) < _MAX_BUNDLED_PROFIT else ():
+            if affinity.carriers[0] in classes:
+                carrier, match = np.searchsorted(classes, [*affinity.carriers, *affinity.matching])
+                available = placement_limits.copies[affinity.matching[0]]
+                for node in np.flatnonzero(
+                    (copies[:, carrier] * available > 0) & ~affinity.is_satisfied
+                ).tolist():
+                    copies[node, match] = available[node]  # even without a profit of its own
+                    pairs[node].append((carrier, match))
         first_pods = np.array([model.classes[cls][0] for cls in classes.tolist()], dtype=np.int64)
         victims = placement_limits.victims[self._eviction_cost[placement_limits.victims] > 0]
         victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
@@ -120,7 +136,12 @@ class Lagrangian:
             pods = np.append(first_pods[new], running)
             profit = np.append(profits[new, node], self._eviction_cost[running])
             items = Items(profit, model.amounts[pods], np.append(copies[node, new], np.ones_like(running)))
-            yield Knapsack(items, capacity, partial(placement_limits.rules, node, pods.tolist()))
+            rules: Callable[[], ConditionalLimits] = partial(placement_limits.rules, node, pods.tolist())
+            if pairs[node]:
+                items, rules = with_bundles(
+                    items, capacity, rules, np.searchsorted(new, pairs[node]).tolist()
+                )
+            yield Knapsack(items, capacity, rules) if len(items.profit) else 0
 
     def _pop_multiplier(self, kind: str, pod: int) -> int:
         """Remove and return the multiplier of the row `kind[pod]`, or 0 if it is omitted."""
@@ -176,12 +197,33 @@ class Lagrangian:
                 cost_if_evicted = -sum(multipliers)
                 self.constant += min(cost_if_evicted, 0)  # the cheaper value of `group evicted`
 
+    def _add_affinities(self) -> None:
+        """Add the rows of required pod affinity; see `affinity`."""
+        model = self._model
+        affinities, max_profit = {f"affinity[{each.name}": each for each in model.affinities}, 0
+        for name in [name for name in self._unused if name.startswith("affinity[")]:
+            prefix, _, node_name = name.removesuffix("]").partition(",node=")
+            affinity, node = affinities.get(prefix), model.cluster.node_index.get(node_name)
+            if affinity is None or node is None or affinity.is_satisfied[node]:
+                raise InvalidCertificate(f"the input has no row {name}")
+            multiplier, n_carriers = self._unused.pop(name), int(model.sizes[affinity.carriers].sum())
+            if (max_profit := max_profit + multiplier * n_carriers) >= 2**60:
+                raise InvalidCertificate("its multipliers are too large")
+            in_domain = affinity.domain == affinity.domain[node]
+            for cls in affinity.carriers:
+                self._local_profit[cls][in_domain] -= multiplier
+            for cls in affinity.matching:
+                self._local_profit[cls][in_domain] += multiplier * n_carriers
+
     def _add_quotas(self) -> None:
         """Add the rows of queues' quotas; see `quotas`."""
         names = [name for name in self._unused if name.startswith("quota[")]
         if not names:
             return
-        quotas, max_profit = Quotas(self._model, self._placement_limits), 0
+        model, limits, max_profit = self._model, self._placement_limits, 0
+        quotas = Quotas(
+            model.cluster, [pods[0] for pods in model.classes], limits.copies, limits.victims.tolist()
+        )
         for name in names:
             row, multiplier = quotas.named(name), self._unused.pop(name)
             amounts = (*row.releases.values(), *(int(each.max()) for each in row.charges.values()))

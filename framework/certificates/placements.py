@@ -17,13 +17,10 @@ Array shapes use K for classes of pending pods, N for nodes, P for pods and D fo
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ..definitions import names
-from ..rules.affinity import matches_all, required_affinity
 from ..rules.groups import groups
 from ..rules.spread import hard_constraints, nodes_with_keys
 from ..workload.composite_rules import joint_domains
@@ -183,21 +180,11 @@ class PlacementLimits:
 
         Unless a pod matches its own terms, it needs a domain that has or may receive a matching pod.
         """
-        model, cluster = self._model, self._model.cluster
-        for cls, (pod, *_) in enumerate(model.classes):
-            terms = required_affinity(cluster, pod)
-            if not (terms and cluster.profile(pod).filters(names.INTER_POD_AFFINITY)):
-                continue
-            matches = partial(matches_all, cluster, terms)
-            classes, running = model.select(terms[0].namespaces, terms[0].selector, matches)
-            if matches(pod):  # it can be the first matching pod, on any node
-                may_have_match = np.ones(cluster.n_nodes, dtype=np.bool_)
-            else:
-                may_have_match = self.copies[classes].sum(axis=0) > 0
-                may_have_match[model.initial_nodes[running]] = True
-            for term in terms:
-                domain = cluster.domains(term.topology_key).ids
-                self.copies[cls] *= (domain >= 0) & np.isin(domain, domain[may_have_match])
+        total = None
+        while self._model.affinities and total != (total := self.copies.sum()):  # a match may lose nodes too
+            for _, carriers, matching, domain, is_satisfied in self._model.affinities:
+                may_receive_match = np.isin(domain, domain[self.copies[matching].any(axis=0)])
+                self.copies[carriers] *= (domain >= 0) & (is_satisfied | may_receive_match)
 
     def _apply_groups(self) -> None:
         """Exclude the topology domains that cannot hold a pod group's quorum."""

@@ -18,11 +18,10 @@ from ..state.state import State
 from .claims import InvalidCertificate
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Collection, Iterable, Sequence
 
     from ..definitions.arrays import Bools, Ints
-    from .model import NodeModel
-    from .placements import PlacementLimits
+    from ..index.cluster import Cluster
 
 _NAME: Final = re.compile(r"quota\[([^;]+);unit=([1-9]\d{0,29})((?:;without=[^;]+)*)\]", re.ASCII)
 # A larger charge is lowered to this, so that sums fit in 64 bits.
@@ -43,19 +42,22 @@ class QuotaRow(NamedTuple):
 
 
 class Quotas:
-    """Builds the quota rows of one round, for the plans within some placement limits."""
+    """Builds the quota rows of one round.
 
-    def __init__(self, model: NodeModel, limits: PlacementLimits) -> None:
-        cluster, state = model.cluster, State.initial(model.cluster)
+    `pods` has one pending pod of each class, and `copies` the most pods of each class on each node.
+    """
+
+    def __init__(self, cluster: Cluster, pods: Sequence[int], copies: Ints, victims: Iterable[int]) -> None:
+        state = State.initial(cluster)
         self.quotas = {} if state.quotas is None else state.quotas.usage.quotas
         self._usage = {} if state.quotas is None else state.quotas.usage.usage
         self._charges: dict[str, list[tuple[int, Bools, int]]] = defaultdict(list)
         self._releases: dict[str, Counter[int]] = defaultdict(Counter)
-        for cls, (pod, *_) in enumerate(model.classes):
+        for cls, pod in enumerate(pods):
             for nodes, amounts in charges_by_nodes(cluster, pod) if is_charged(cluster, pod) else ():
-                for name, amount in amounts if limits.copies[cls, nodes].any() else ():
+                for name, amount in amounts if copies[cls, nodes].any() else ():
                     self._charges[name].append((cls, nodes, amount))
-        for pod in limits.victims.tolist():
+        for pod in victims:
             if is_charged(cluster, pod):
                 for name, amount in charges_on(cluster, pod, cluster.pods[pod].initial_node):
                     self._releases[name][pod] += amount

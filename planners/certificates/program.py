@@ -1,6 +1,6 @@
 """An integer program with named rows, and its Lagrangian bound in exact arithmetic.
 
-`relaxation` fills it for certificates of versions 1 and 2. Variables are numbers, and a linear expression
+`relaxation` fills it for certificates of pools. Variables are numbers, and a linear expression
 (`terms`) maps variables to coefficients.
 """
 

@@ -1,4 +1,4 @@
-"""The relaxation behind certificates of versions 1 and 2.
+"""The relaxation behind certificates of versions 1, 2 and 5.
 
 Nodes are partitioned into at most `MAX_POOLS` pools, and variables count the placed and evicted pods in each
 pool. Every admissible plan satisfies the rows, which are the linear inequalities of a `Program`.
@@ -8,11 +8,10 @@ priority of the pods that it serves (`framework.rules.victim_levels`).
 
 A certificate names the *version* of the rows that it refers to:
 
-1. Every victim needs a preemptor of higher priority. Stored certificates of this version can be verified, but
-   no new ones are written.
+1. Every victim needs a preemptor of higher priority.
 2. A preemptor may also wait for a terminating pod of any priority, and pods are classified only by the labels
    that selectors read. This is `POOL_RELAXATION_VERSION`.
-3. A different relaxation, with one knapsack for each node, in `framework.certificates`.
+5. Pools and victims also follow pod groups, for the rows of `group_rows`. Only this version is written.
 
 This shares no code with the solver, so that an error in the solver cannot be in these rows too. Array shapes
 use N for nodes, P for pods and D for capacity dimensions.
@@ -31,13 +30,15 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
 from ...framework.rules.eviction_limits import never_evict_mask
-from ...framework.rules.eviction_units import preemptor_nodes
+from ...framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ...framework.rules.groups import groups
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.rules.victim_levels import charged_level
+from ...framework.workload.composite_rules import joint_domains
 from ...models import tiers
-from ...models.certificate import POOL_RELAXATION_VERSION
+from ...models.certificate import POOL_RELAXATION_VERSION, POOLS_WITH_GROUPS
+from .group_rows import all_groups
 from .program import Program, Row
 
 if TYPE_CHECKING:
@@ -92,6 +93,7 @@ class Relaxation(Program):
     def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
         super().__init__()
         self.cluster = cluster
+        self.follows_groups = version == POOLS_WITH_GROUPS
         capacities = dimensions(cluster)
         self.dimensions = [each.name for each in capacities]
         self.free = np.stack([each.free for each in capacities], axis=1)
@@ -100,7 +102,7 @@ class Relaxation(Program):
         self._label_classes = _label_classes(cluster, version)
         self.classes = self._pending_classes()
         victims = self._victims(version)
-        is_outdated = version != POOL_RELAXATION_VERSION
+        is_outdated = version == 1
         self.omits_victims = is_outdated and victims != self._victims(POOL_RELAXATION_VERSION)
         self._limit_classes(victims)
         self.pools = self._pools()
@@ -108,7 +110,8 @@ class Relaxation(Program):
         self._add_placements()
         self._add_evictions(victims)
         self._add_capacity()
-        self._add_gangs()
+        if not self.follows_groups:
+            self._add_gangs()
 
     def placed(
         self, classes: Iterable[PendingClass], pools: Iterable[int] = range(MAX_POOLS), factor: int = 1
@@ -209,6 +212,9 @@ class Relaxation(Program):
             add(cls.limit > 0, len(cls.pods))
             for constraint in hard_constraints(cluster, cls.pod):
                 add(cluster.domains(constraint.topology_key).ids.astype(np.int64), len(cls.pods))
+        for group in all_groups(cluster) if self.follows_groups else ():
+            if group.topology_keys and group.pending:
+                add(joint_domains(cluster, group), 2 * len(group.pending))
         # By the dimension that runs out first, among the first three: normally pod slots, CPU and memory.
         # This is a coarse form of the next partition, so it has a lower weight.
         total_demand = np.maximum(self.amounts[list(cluster.pending)].sum(axis=0), 1)
@@ -261,9 +267,17 @@ class Relaxation(Program):
             if pods[k.pod].pod.spec.affinity or hard_constraints(cluster, k.pod)
         }
         equivalent: dict[Hashable, list[int]] = defaultdict(list)
+        units = eviction_units(cluster) if self.follows_groups else ()
+        unit_of = {v: unit.index for unit in units for v in unit.evicted_together}
         for v in victims:
             info = pods[v]
-            cost = (info.priority, info.min_priority_to_violate_pdb, info.terminating, *charged[v])
+            cost = (
+                info.priority,
+                info.min_priority_to_violate_pdb,
+                info.terminating,
+                unit_of.get(v),
+                *charged[v],
+            )
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
             equivalent[self.pools[info.initial_node], labels, cost, self.amounts[v].tobytes()].append(v)
         return list(equivalent.values())

@@ -1,4 +1,4 @@
-"""Rounding rows: cuts for certificates of version 2, which account for fragmented capacity.
+"""Rounding rows: cuts for certificates by pools, which account for fragmented capacity.
 
 `relaxation` adds up the capacity of the nodes of a pool, although a pod must fit on one of them.
 

@@ -1,4 +1,4 @@
-"""Find certificates of version 2, which aggregate nodes into *pools*, with a small branch and cut.
+"""Find certificates of version 5, which aggregate nodes into *pools*, with a small branch and cut.
 
 This is the fallback for bounds that need branching, and for installations without compiled kernels. An error
 here cannot prove a false bound, because the verifier checks every case.
@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...framework.certificates.claims import signed_cost
-from ...models.certificate import Case, Certificate
+from ...models.certificate import POOLS_WITH_GROUPS, Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
 from .rounding import SCALE, Rounding, size_multiples, victims_in
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline
 
-_MAX_CASES: Final = 16
+_MAX_CASES: Final = 64
 _CUT_ROUNDS: Final = 8
 # The slopes that are tried, times `SCALE` = 120. For example, 60 credits half a unit for each eviction.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
@@ -73,12 +73,12 @@ def certificates_of(
     """Yield the certificates that are found in time for some of a plan's tiers."""
     if not tiers or deadline.expired:
         return
-    verifier = Verifier(cluster)
+    verifier = Verifier(cluster, POOLS_WITH_GROUPS)
     for tier in plan.tiers:
         if tier in tiers:
             tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
             if cases := _BranchAndCut(verifier, tier, tier_deadline).prove(given=()):
-                yield Certificate(tier=tier.name, cases=tuple(cases))
+                yield Certificate(tier=tier.name, relaxation=POOLS_WITH_GROUPS, cases=tuple(cases))
         # The bounds of later tiers hold only for plans that are as good in this one, certified or not.
         verifier.assume_tier_value(tier)
 

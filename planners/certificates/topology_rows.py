@@ -1,4 +1,4 @@
-"""Add anti-affinity and topology spread to the relaxation of certificate versions 1 and 2.
+"""Add anti-affinity and topology spread to the relaxation by pools.
 
 The rows hold for the final placement, whatever the order of bindings. A *carrier* is a pending pod that has
 the constraint in its spec. A *pool* is a set of nodes that share the relaxation's variables, and a class's

@@ -1,9 +1,9 @@
-"""Verify certificates of versions 1 and 2 in integer arithmetic, on rows rebuilt from the input.
+"""Verify certificates of versions 1, 2 and 5 in integer arithmetic, on rows rebuilt from the input.
 
 A certificate has one or more *cases*, which together cover every plan. Each has conditions (`given`) such as
 `placed[default/web]<=3`, and multipliers that prove the bound under those conditions.
 
-Both versions aggregate nodes into *pools*. Version 2 is the current one; `relaxation` says how 1 differs.
+These versions aggregate nodes into *pools*; `relaxation` says how they differ.
 Besides the rows of the relaxation, a case may use the cuts of `rounding`, which say that a pod cannot be
 split across the nodes of a pool. The name of such a row has the parameters from which it is rebuilt.
 """
@@ -19,6 +19,7 @@ import numpy as np
 
 from ...framework.certificates.claims import InvalidCertificate, certifiable, signed_cost
 from ...models.certificate import POOL_RELAXATION_VERSION
+from .group_rows import add_group_rows, add_quota_rows
 from .program import Row
 from .relaxation import Relaxation
 from .rounding import Rounding
@@ -48,6 +49,9 @@ class Verifier:
     def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
         self.model = Relaxation(cluster, version)
         add_topology_rows(self.model)
+        if self.model.follows_groups:
+            add_group_rows(self.model)
+            add_quota_rows(self.model)
         self.rounding = cache(partial(Rounding, self.model))
 
     def assume_tier_value(self, tier: Tier) -> None:

@@ -165,12 +165,14 @@ def add_affinity_rows(builder: RowBuilder) -> None:
             bundled |= classes
         elif model.keys.sizes[counter.key] <= _MAX_DOMAINS:
             key = model.keys.number(np.where(has_running_match, -1, model.keys.domains[counter.key]))
+            builder.label("affinity", counter.carriers[0], key)
             builder.add_rows([0] * model.keys.sizes[key], key, (counter.carriers, 1), (matching, -n_carriers))
         else:
             continue
         # A class's row in `program` says only `placed + absent >= size`, so the LP could invent matching
         # pods. This row forbids that. It also keeps the class from being merged with another.
         for cls in matching:
+            builder.label("size", cls)
             builder.add_row(int(model.class_size[cls]), ([cls], 1))
 
 

@@ -107,7 +107,7 @@ class PriceTranslator:
             if places_every_feasible_pod:
                 result[name] = max([result[name], *self._multipliers_that_force_placement(name, pod_values)])
         for pods, value in zip(self._verifier.model.classes, pod_values, strict=True):
-            result[f"pod[{self._cluster.pods[pods[0]].key}]"] = value
+            result[f"pod[{self._cluster.pods[pods[0]].key}]"] += value
         return result
 
     def _multipliers_that_force_placement(self, tier: str, pod_values: Sequence[float]) -> Iterator[float]:
@@ -131,6 +131,11 @@ class PriceTranslator:
         elif label.kind == "pdb":
             pdb_number = label.subject
             yield f"pdb[{self._budgets[pdb_number]}]", price
+        elif label.kind == "affinity":
+            yield from self._affinity_rows(label, self._by_domain(label, prices))
+        elif label.kind == "size":  # the verifier has one row for a class, whose price is the pod's value
+            for pod in self._representatives(label.subject):
+                yield f"pod[{self._cluster.pods[pod].key}]", -price
         elif label.kind == "quota":
             yield quota_row_name(*label.subject), price
         elif label.kind == "unitMember":
@@ -145,6 +150,25 @@ class PriceTranslator:
                 yield from self._gang_domain_rows(label, cls, self._by_domain(label, prices))
         elif label.kind in _CEILING_ROWS:
             yield from self._ceiling_rows(label, self._by_domain(label, prices))
+
+    def _representatives(self, cls: int) -> list[int]:
+        """Return the pods that name the verifier's classes within one of the solver's."""
+        model, members = self._verifier.model, self._model.problem.classes[cls].pods
+        return [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
+
+    def _affinity_rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
+        """Yield `affinity[POD,term=K,node=NODE]`, for the term whose domain has the same nodes."""
+        model = self._verifier.model
+        carrier = model.class_of[self._model.problem.classes[label.subject].pod]
+        for domain in np.flatnonzero(prices).tolist():
+            nodes = self._nodes_in(label, domain)
+            for each in (each for each in model.affinities if nodes and carrier in each.carriers):
+                if (
+                    np.flatnonzero((each.domain == each.domain[nodes[0]]) & ~each.is_satisfied).tolist()
+                    == nodes
+                ):
+                    yield f"affinity[{each.name},node={self._cluster.node_names[nodes[0]]}]", prices[domain]
+                    break
 
     def _unit_rows(self, victim_classes: Sequence[int], price: float) -> Iterator[tuple[str, float]]:
         """Yield `unit[POD]` for members of a group that can only be evicted as a whole.
@@ -183,10 +207,8 @@ class PriceTranslator:
         members         class and domain     its class         its domain
         membersOnNode   class and node       its class         itself
         """
-        model, members = self._verifier.model, self._model.problem.classes[cls].pods
-        # The verifier may split the class, and names each part by its first pod.
-        representatives = [pod for pod in members if model.classes[model.class_of[pod]][0] == pod]
-        named_pods = members[:1] if label.kind == "quorum" else representatives
+        members = self._model.problem.classes[cls].pods
+        named_pods = members[:1] if label.kind == "quorum" else self._representatives(cls)
         for domain in np.flatnonzero(prices).tolist():
             nodes = self._nodes_in(label, domain)
             named_nodes = nodes if label.kind == "membersOnNode" else nodes[:1]

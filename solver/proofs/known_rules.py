@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.rules.affinity import required_affinity
-from ..kernel.search_state import NO_PRIORITY
+from ...encoders.inter_pod_affinity import deadlocked_classes
+from ..kernel.search_state import NO_PRIORITY, NONE
 from ..node_relaxation.cards import relaxed_shares
 from ..node_relaxation.tier_program import TierProgram
 
@@ -33,7 +33,9 @@ def assuming_classes(verifier: NodeVerifier, problem: Problem) -> NodeVerifier:
     return verifier.assuming(limits, {pod for victim in problem.victims for pod in victim.pods})
 
 
-def uses_unknown_rule(relaxation: NodeRelaxation, given: Sequence[int], dual_bound: DualBound | None) -> bool:
+def uses_unknown_rule(
+    verifier: NodeVerifier, relaxation: NodeRelaxation, given: Sequence[int], dual_bound: DualBound | None
+) -> bool:
     """Whether a bound may rest on a rule that the verifier lacks, or states in a weaker form.
 
     `dual_bound` is None if the bound only counts the pods without a feasible node.
@@ -41,13 +43,16 @@ def uses_unknown_rule(relaxation: NodeRelaxation, given: Sequence[int], dual_bou
     model, program = relaxation.model, relaxation.program
     problem, tier_program = model.problem, TierProgram(program, given)
     relevant = [c for j in np.flatnonzero(tier_program.is_relevant) for c in program.classes[j]]
-    if any(required_affinity(problem.cluster, problem.classes[c].pod) for c in relevant):
+    if deadlocked_classes(problem):
         return True
     if dual_bound is None:
         return False
     if any(shares.n_cards[relevant].any() for shares in relaxed_shares(model)):  # dimensions from an LP
         return True
-    return dual_bound.from_patterns and _needs_preemptor_rule(tier_program, dual_bound)
+    bundled = {pod for each in verifier.model.bundled for pod in verifier.model.classes[each.carriers[0]]}
+    carriers = (problem.classes[program.classes[j][0]] for j in np.flatnonzero(program.supporter != NONE))
+    lacks_bundle = not all(bundled.issuperset(cls.pods) for cls in carriers)
+    return dual_bound.from_patterns and (lacks_bundle or _needs_preemptor_rule(tier_program, dual_bound))
 
 
 def _needs_preemptor_rule(tier_program: TierProgram, dual_bound: DualBound) -> bool:

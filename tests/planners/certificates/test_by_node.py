@@ -73,6 +73,11 @@ def row_names(verifier, above):
         *(tier.name for tier in above if certifiable(cluster, tier)),
         *(f"pod[{cluster.pods[pod].key}]" for pod in first_of_each_class),
         *group_row_names(cluster, first_of_each_class),
+        *(
+            f"affinity[{each.name},node={cluster.node_names[node]}]"
+            for each in model.affinities
+            for node in (~each.is_satisfied).nonzero()[0]
+        ),
         *quota_row_names(cluster.snapshot.quotas),
         *(name for ceiling in verifier.ceilings for name in ceiling_row_names(cluster, ceiling)),
     ]

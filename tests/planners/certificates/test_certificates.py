@@ -18,6 +18,7 @@ from support.generators.group_trees import tiny_trees
 from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.profiles import tiny_gated, tiny_profiled
+from support.generators.quotas import tiny_quotas
 from support.generators.rounds import tiny
 from support.generators.volumes import tiny_volumes
 from support.generators.whole_groups import tiny_wholes
@@ -49,6 +50,7 @@ ROUNDS = (
     tiny_limits,
     tiny_gated,
     tiny_profiled,
+    tiny_quotas,
     tiny_shares,
     tiny_trees,
     tiny_volumes,
@@ -58,7 +60,7 @@ ROUNDS = (
 
 @pytest.fixture(scope="module")
 def solution():
-    """Solve FULL with every certificate of version 3 refused, so that the plan gets those of version 2."""
+    """Solve FULL with every certificate by nodes refused, so that the plan gets those by pools."""
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(Prover, "judge", lambda *_: UNDECIDED)
         return ks.solve(FULL, workers=1, work_limit=60)
