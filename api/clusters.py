@@ -99,7 +99,8 @@ class Cluster(Shown):
         for name in names:
             require_string("names", name)
         notes = (*self.snapshot.notes, *(f"assuming that {name} is harmless" for name in names))
-        return Cluster(replace(self.snapshot, harmless=(*self.snapshot.harmless, *names), notes=notes))
+        harmless = (*self.snapshot.harmless, *names)
+        return replace(self, snapshot=replace(self.snapshot, harmless=harmless, notes=notes))
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each pod: namespace, name, node (None if pending), priority."""
