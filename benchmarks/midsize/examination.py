@@ -82,7 +82,8 @@ def faults_of_relaxation(problem: Problem, plan: Outcome) -> list[Fault]:
     with metering():
         if (relaxation := new_relaxation(problem, 0, NEVER)) is None:
             return []
-        objective, start = relaxation.model.costs, assignment_of(relaxation.model, plan)
+        # The plan's patterns would enter the master unchecked, and hide a knapsack that excludes them.
+        objective, start = relaxation.model.costs, assignment_of(relaxation.model, Outcome())
         given: list[int] = []
         for k, tier in enumerate(tiers[: len(objective.names) - 1]):
             cost = objective.cost_of_value(k + 1, tier.value)

@@ -59,10 +59,10 @@ def affinities_of(model: NodeModel) -> Iterator[Affinity]:
             yield Affinity(name, carriers, classes, domain, is_satisfied)
 
 
-def bundled_affinities(model: NodeModel) -> list[Affinity]:
+def bundled_affinities(model: NodeModel, affinities: Sequence[Affinity]) -> list[Affinity]:
     """Return affinities by node between two classes each, with no class in two of them."""
     chosen, used = [], set[int]()
-    for each in model.affinities:
+    for each in affinities:
         classes = {*each.carriers, *each.matching}
         is_pair = len(each.carriers) == len(each.matching) == 1 and not each.is_satisfied.all()
         is_by_node = np.bincount(each.domain + 1)[1:].max(initial=0) == 1

@@ -26,14 +26,14 @@ import numpy as np
 
 from ..planning.measures.weights import weights_of
 from ..rules.eviction_units import eviction_units
-from .affinity import with_bundles
+from .affinity import Affinity, with_bundles
 from .claims import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
 from .knapsack import ConditionalLimits, Items, Knapsack
 from .quotas import Quotas
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ..definitions.arrays import Ints
     from .ceilings import Ceiling
@@ -101,19 +101,19 @@ class Lagrangian:
         # Charge every eviction here. A victim that remains earns its cost back as profit.
         self.constant += sum(self._eviction_cost[placement_limits.victims].tolist())
 
-    def node_subproblems(self) -> Iterator[Knapsack | int]:
+    def node_subproblems(self, bundled: Sequence[Affinity]) -> Iterator[Knapsack | int]:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placement_limits = self._model, self._placement_limits
         profitable = np.flatnonzero(self._class_profit > 0)
         classes = np.union1d(
-            profitable, [*self._local_profit, *(each.matching[0] for each in model.bundled)]
+            profitable, [*self._local_profit, *(each.matching[0] for each in bundled)]
         ).astype(np.int64)
         profits = np.repeat(self._class_profit[classes, None], model.cluster.n_nodes, axis=1)
         for cls, local in self._local_profit.items():
             profits[np.searchsorted(classes, cls)] += local
         copies = (placement_limits.copies[classes] * (profits > 0)).T  # by node, then position in `classes`
         pairs = defaultdict(list)  # by node: the positions of a carrier and of the match that it needs
-        for affinity in model.bundled if np.abs(profits).max(initial=0) < _MAX_BUNDLED_PROFIT else ():
+        for affinity in bundled if np.abs(profits).max(initial=0) < _MAX_BUNDLED_PROFIT else ():
             if affinity.carriers[0] in classes:
                 carrier, match = np.searchsorted(classes, [*affinity.carriers, *affinity.matching])
                 available = placement_limits.copies[affinity.matching[0]]
@@ -200,7 +200,10 @@ class Lagrangian:
     def _add_affinities(self) -> None:
         """Add the rows of required pod affinity; see `affinity`."""
         model = self._model
-        affinities, max_profit = {f"affinity[{each.name}": each for each in model.affinities}, 0
+        affinities, max_profit = (
+            {f"affinity[{each.name}": each for each in self._placement_limits.affinities},
+            0,
+        )
         for name in [name for name in self._unused if name.startswith("affinity[")]:
             prefix, _, node_name = name.removesuffix("]").partition(",node=")
             affinity, node = affinities.get(prefix), model.cluster.node_index.get(node_name)

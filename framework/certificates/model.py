@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models import tiers
-from ...models.certificate import FIRST_NODE_RELAXATION, NODE_RELAXATION
+from ...models.certificate import NODE_RELAXATION
 from ..cycle.runtime import framework_for
 from ..planning.measures.weights import weights_of
 from ..rules.budgets import budgets, charged_budgets
@@ -20,7 +20,6 @@ from ..rules.eviction_units import eviction_units, preemptor_nodes
 from ..rules.groups import group_of
 from ..rules.preemptor_priority import min_preemptor_priority
 from ..rules.victim_levels import charged_level
-from .affinity import affinities_of, bundled_affinities
 from .capacities import node_dimensions
 
 if TYPE_CHECKING:
@@ -68,8 +67,6 @@ class NodeModel:
     limits : dict
         The most evictions that each of the rows `pdb[…]`, `maxEvictions` and `maxViolations` allows, by name;
         never negative.
-    affinities, bundled : list of Affinity
-        The required affinities, and those that knapsacks enforce.
     assumed_limits : mapping
         See `NodeVerifier.assuming`; otherwise empty.
     """
@@ -101,8 +98,6 @@ class NodeModel:
         self._by_labels: dict[int, list[int]] = defaultdict(list)
         for pod in (*cluster.bound, *(pods[0] for pods in self.classes)):
             self._by_labels[cluster.pods[pod].label_class].append(pod)
-        self.affinities = list(affinities_of(self))
-        self.bundled = bundled_affinities(self) if version > FIRST_NODE_RELAXATION else []
 
     def select(
         self,

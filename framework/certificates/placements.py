@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..definitions.arrays import Ints
+    from .affinity import Affinity
     from .ceilings import Ceiling
     from .model import NodeModel
 
@@ -62,8 +63,11 @@ class PlacementLimits:
         Whether each pod is one of `victims`.
     """
 
-    def __init__(self, model: NodeModel, ceilings: Sequence[Ceiling], victims: Ints) -> None:
+    def __init__(
+        self, model: NodeModel, ceilings: Sequence[Ceiling], affinities: Sequence[Affinity], victims: Ints
+    ) -> None:
         self._model, self.victims = model, victims
+        self.affinities = affinities
         self.is_victim = np.zeros(len(model.initial_nodes), dtype=np.bool_)
         self.is_victim[victims] = True
         released = np.zeros_like(model.free)
@@ -181,8 +185,8 @@ class PlacementLimits:
         Unless a pod matches its own terms, it needs a domain that has or may receive a matching pod.
         """
         total = None
-        while self._model.affinities and total != (total := self.copies.sum()):  # a match may lose nodes too
-            for _, carriers, matching, domain, is_satisfied in self._model.affinities:
+        while self.affinities and total != (total := self.copies.sum()):  # a match may lose nodes too
+            for _, carriers, matching, domain, is_satisfied in self.affinities:
                 may_receive_match = np.isin(domain, domain[self.copies[matching].any(axis=0)])
                 self.copies[carriers] *= (domain >= 0) & (is_satisfied | may_receive_match)
 

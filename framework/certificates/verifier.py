@@ -22,6 +22,7 @@ import numpy as np
 from ...models.certificate import NODE_RELAXATION
 from ..planning.measures.weights import weights_of
 from ..rules.groups import groups
+from .affinity import affinities_of, bundled_affinities
 from .ceilings import ceilings_of
 from .claims import InsufficientMultipliers, InvalidCertificate, certifiable, signed_cost
 from .lagrangian import Lagrangian
@@ -54,6 +55,8 @@ class NodeVerifier:
     def __init__(self, cluster: Cluster, version: int = NODE_RELAXATION) -> None:
         self.model = NodeModel(cluster, version)
         self.ceilings = ceilings_of(self.model)  # the limits of anti-affinity and topology spread
+        self.affinities = list(affinities_of(self.model))
+        self.bundled = bundled_affinities(self.model, self.affinities) if version >= NODE_RELAXATION else []
         self.placement_limits: PlacementLimits | None = None
 
     def assuming(self, limits: Mapping[int, Ints], victims: Container[int]) -> NodeVerifier:
@@ -99,7 +102,7 @@ class NodeVerifier:
         min_scaled_cost = scale * last_multiple_below + 1  # the smallest integer that exceeds it, scaled
         max_profit = lagrangian.constant - min_scaled_cost
         knapsacks = []
-        for subproblem in lagrangian.node_subproblems():
+        for subproblem in lagrangian.node_subproblems(self.bundled):
             if isinstance(subproblem, int):  # a node whose profit is known without a knapsack
                 max_profit -= subproblem
             else:
@@ -126,7 +129,7 @@ class NodeVerifier:
         evictions = self.model.possible_evictions(zero_tiers)
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
         if self.placement_limits is None or not np.array_equal(self.placement_limits.victims, victims):
-            self.placement_limits = PlacementLimits(self.model, self.ceilings, victims)
+            self.placement_limits = PlacementLimits(self.model, self.ceilings, self.affinities, victims)
         return Lagrangian(self.model, self.placement_limits, evictions, tier_limits, multipliers)
 
     def _step(self, tier: str) -> int:

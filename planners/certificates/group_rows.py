@@ -12,24 +12,15 @@ import numpy as np
 
 from ...framework.certificates.quotas import Quotas
 from ...framework.planning.measures.weights import weights_of
-from ...framework.rules.composites import Composite, composites
+from ...framework.rules.composites import Composite
 from ...framework.rules.eviction_units import eviction_units
-from ...framework.rules.groups import groups
 from ...framework.workload.composite_rules import joint_domains
 from .program import Row
+from .relaxation import all_groups
 
 if TYPE_CHECKING:
-    from ...framework.index.cluster import Cluster
     from ...framework.rules.groups import Group
     from .relaxation import PendingClass, Relaxation
-
-
-def all_groups(cluster: Cluster) -> list[Group]:
-    """Return the PodGroups and the CompositePodGroups, each after its children."""
-    return [
-        *groups(cluster),
-        *(each for root in composites(cluster) for each in root.composites_in_subtree()),
-    ]
 
 
 def _missing_members(group: Group) -> int:

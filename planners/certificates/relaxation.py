@@ -29,16 +29,16 @@ from ...framework.certificates.dimensions import dimensions
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
+from ...framework.rules.composites import composites
 from ...framework.rules.eviction_limits import never_evict_mask
 from ...framework.rules.eviction_units import eviction_units, preemptor_nodes
-from ...framework.rules.groups import groups
+from ...framework.rules.groups import Group, groups
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.spread import hard_constraints
 from ...framework.rules.victim_levels import charged_level
 from ...framework.workload.composite_rules import joint_domains
 from ...models import tiers
 from ...models.certificate import POOL_RELAXATION_VERSION, POOLS_WITH_GROUPS
-from .group_rows import all_groups
 from .program import Program, Row
 
 if TYPE_CHECKING:
@@ -66,6 +66,14 @@ class PendingClass:
     def pod(self) -> int:
         """A representative member."""
         return self.pods[0]
+
+
+def all_groups(cluster: Cluster) -> list[Group]:
+    """Return the PodGroups and the CompositePodGroups, each after its children."""
+    return [
+        *groups(cluster),
+        *(each for root in composites(cluster) for each in root.composites_in_subtree()),
+    ]
 
 
 def _label_classes(cluster: Cluster, version: int) -> list[Hashable]:

@@ -162,7 +162,7 @@ class PriceTranslator:
         carrier = model.class_of[self._model.problem.classes[label.subject].pod]
         for domain in np.flatnonzero(prices).tolist():
             nodes = self._nodes_in(label, domain)
-            for each in (each for each in model.affinities if nodes and carrier in each.carriers):
+            for each in (each for each in self._verifier.affinities if nodes and carrier in each.carriers):
                 if (
                     np.flatnonzero((each.domain == each.domain[nodes[0]]) & ~each.is_satisfied).tolist()
                     == nodes

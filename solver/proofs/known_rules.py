@@ -49,7 +49,7 @@ def uses_unknown_rule(
         return False
     if any(shares.n_cards[relevant].any() for shares in relaxed_shares(model)):  # dimensions from an LP
         return True
-    bundled = {pod for each in verifier.model.bundled for pod in verifier.model.classes[each.carriers[0]]}
+    bundled = {pod for each in verifier.bundled for pod in verifier.model.classes[each.carriers[0]]}
     carriers = (problem.classes[program.classes[j][0]] for j in np.flatnonzero(program.supporter != NONE))
     lacks_bundle = not all(bundled.issuperset(cls.pods) for cls in carriers)
     return dual_bound.from_patterns and (lacks_bundle or _needs_preemptor_rule(tier_program, dual_bound))

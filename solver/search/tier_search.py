@@ -119,6 +119,8 @@ class RoundSearch:
 
         def needs_construction() -> bool:
             """Return False on a large round if local search runs, or can run, on the first tier."""
+            if custom_tiers(state.problem.cluster):
+                return True
             return not (state.is_large and (arrays.is_searching_tier(tier=0) or self._local.applies(tier=0)))
 
         construction = Construction(state, is_needed=needs_construction)

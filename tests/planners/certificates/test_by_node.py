@@ -75,7 +75,7 @@ def row_names(verifier, above):
         *group_row_names(cluster, first_of_each_class),
         *(
             f"affinity[{each.name},node={cluster.node_names[node]}]"
-            for each in model.affinities
+            for each in verifier.affinities
             for node in (~each.is_satisfied).nonzero()[0]
         ),
         *quota_row_names(cluster.snapshot.quotas),

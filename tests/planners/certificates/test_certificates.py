@@ -90,7 +90,7 @@ def test_no_certificate_excludes_a_replayed_plan(make, seed, monkeypatch):
 
 
 def test_placements_and_evictions_are_verified(solution):
-    assert {certificate.relaxation for certificate in solution.plan.certificates} == {2}
+    assert {certificate.relaxation for certificate in solution.plan.certificates} == {5}
     claims = ks.check(solution, FULL).to_dict()["claims"]
     assert [c["claim"] for c in claims if c["how"].startswith("verified")] == [
         "scheduled[priority=9] is at most 2",

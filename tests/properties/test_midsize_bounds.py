@@ -1,0 +1,72 @@
+"""Bounds at the sizes where the relaxation, and not CP-SAT, closes the tiers."""
+
+import importlib
+import json
+from dataclasses import replace
+
+import pytest
+from support.paths import ROOT
+
+import kubestow as ks
+from kubestow.encoders.build import build_problem
+from kubestow.instances.manifests import snapshot_of
+from kubestow.solver.api import SolveOptions, solve_round
+
+
+@pytest.fixture
+def midsize(monkeypatch):
+    monkeypatch.syspath_prepend(str(ROOT))
+    importlib.import_module("benchmarks.proofs")
+    return importlib.import_module("benchmarks.midsize")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(13))  # each leads with another constraint family
+def test_no_plan_beats_a_bound(midsize, seed):
+    snapshot, planted = midsize.rounds.midsize_round(seed)
+    assert planted.placed
+    assert list(midsize.examination.faults_of(snapshot, planted, work_limit=1)) == []
+
+
+def test_member_without_weight_still_completes_its_gang(midsize):
+    cluster = ks.cluster(
+        [ks.node(f"n-{k}", cpu="2").label(rack=f"r-{k // 2}") for k in range(4)],
+        ks.group("g", "rack", gang=5),
+        ks.pod("worker").req(cpu="1").member("g").times(4),
+        ks.pod("launcher").member("g"),
+    )
+    solved = solve_round(replace(cluster.snapshot, weight_by="cpu"), SolveOptions(work_limit=1))
+    problem = build_problem(solved.cluster)
+    assert len(solved.outcome.placed) == 5
+    assert midsize.examination.faults_of_relaxation(problem, solved.outcome) == []
+    with midsize.mutants.mutated("no node can be filled exactly"):
+        faults = midsize.examination.faults_of_relaxation(problem, solved.outcome)
+    assert {fault.is_veto for fault in faults} == {True, False}
+
+
+def hami_pod(name, memory, annotations, **spec):
+    limits = {"nvidia.com/gpu": "1", "nvidia.com/gpumem": str(memory)}
+    container = {"name": "main", "image": "example.com/app:1", "resources": {"limits": limits}}
+    spec |= {"containers": [container], "schedulerName": "hami-scheduler"}
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": name, "annotations": annotations},
+        "spec": spec,
+    }
+
+
+@pytest.mark.parametrize("running, evictions", [((7000, 7000), 1), ((3000,) * 6, 2)])
+def test_free_memory_on_different_cards_saves_no_eviction(running, evictions):
+    card = {"count": 10, "devmem": 24000, "devcore": 100, "type": "NVIDIA-Example", "health": True}
+    register = json.dumps([{"id": f"GPU-{k}", "index": k, "mode": "hami-core", **card} for k in range(4)])
+    metadata = {"name": "gpu", "annotations": {"hami.io/node-nvidia-register": register}}
+    status = {"allocatable": {"pods": "110", "nvidia.com/gpu": "40"}}
+    items = [{"apiVersion": "v1", "kind": "Node", "metadata": metadata, "status": status}]
+    for k in range(4):
+        for j, memory in enumerate(running):
+            allocated = {"hami.io/vgpu-devices-allocated": f"GPU-{k},NVIDIA,{memory},0:;"}
+            items.append(hami_pod(f"old-{k}-{j}", memory, allocated, nodeName="gpu"))
+    items += [hami_pod(f"new-{k}", 12000, {}, priority=10) for k in range(2)]
+    tier = ks.solve(snapshot_of(items, name="cards"), work_limit=5).plan.tiers[2]
+    assert (tier.value, tier.bound, tier.proof) == (2 * evictions, 2 * evictions, "certified")

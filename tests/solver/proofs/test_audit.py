@@ -1,0 +1,87 @@
+"""A wrong bound costs a proof: the verifier or a second opinion withdraws it, and the search goes on."""
+
+import pytest
+from support.runners.search_params import only_methods, set_search_parameters
+
+import kubestow as ks
+from kubestow.models.errors import BoundContradiction
+from kubestow.solver.bounds.bound import Source
+from kubestow.solver.local.search import LocalSearch
+from kubestow.solver.node_relaxation import relaxation
+from kubestow.solver.node_relaxation.program import build_program
+from kubestow.solver.proofs import prover
+from kubestow.solver.search.array_methods import LocalSearchMethod
+from kubestow.solver.search.construction import Construction
+from kubestow.solver.search.exact import WholeModel
+from kubestow.solver.search.relaxation_methods import ColumnGeneration
+
+# Greedy places 4 pods. The optimum of 5 fills both nodes exactly.
+CROWDED = ks.cluster(
+    [ks.node(name, cpu="3") for name in "ab"],
+    ks.pod("large").req(cpu="2").created(9).times(2),
+    ks.pod("small").req(cpu="1").created(1).times(4),
+)
+
+
+def first_tier(plan):
+    return plan.tiers[0].value, plan.tiers[0].bound
+
+
+@pytest.fixture
+def wrong_capacity(monkeypatch):
+    """Make the relaxation close the first tier at greedy's 4 pods, before any method finds 5."""
+
+    def build(model):
+        program = build_program(model)
+        program.capacity[:] -= 1
+        return program
+
+    monkeypatch.setattr(relaxation, "build_program", build)
+    for method in ("construct", "improve", "load"):
+        monkeypatch.setattr(LocalSearch, method, lambda *_, **__: False)
+    set_search_parameters(monkeypatch, small_model=0)
+    only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration, WholeModel)
+
+
+def test_rejection_is_fatal_in_tests(wrong_capacity):
+    with pytest.raises(BoundContradiction, match="the verifier rejects the bound 4"):
+        ks.solve(CROWDED, work_limit=5)
+
+
+def test_rejected_bound_is_withdrawn_and_the_search_continues(wrong_capacity, monkeypatch):
+    monkeypatch.delenv("KUBESTOW_STRICT")
+    plan = ks.solve(CROWDED, work_limit=5).plan
+    assert first_tier(plan) == (5, 5)
+    assert "the verifier rejects the bound 4" in plan.notes[0]
+
+
+def test_undecided_bound_gets_a_second_opinion(wrong_capacity, monkeypatch):
+    monkeypatch.delenv("KUBESTOW_STRICT")
+    monkeypatch.setattr(prover, "uses_unknown_rule", lambda *_: True)
+    plan = ks.solve(CROWDED, work_limit=5).plan
+    assert first_tier(plan) == (5, 5)
+    assert "the plan attains 5, the bound is 4" in plan.notes[0]
+
+
+def test_second_opinion_leaves_a_valid_plan_unproven_if_no_other_bound_exists(monkeypatch):
+    def close_tier(method, *_):
+        method.state.add_bound("scheduled[priority=0]", 4, (), Source.GROUP_DOMAINS)
+
+    monkeypatch.delenv("KUBESTOW_STRICT")
+    monkeypatch.setattr(Construction, "run", close_tier)
+    only_methods(monkeypatch, Construction)
+    result = ks.solve(CROWDED, work_limit=5)
+    assert first_tier(result.plan) == (5, 6)
+    assert ks.check(result).holds
+
+
+def test_each_kind_of_proof_is_shown():
+    result = ks.solve(CROWDED, prefer="pack", work_limit=5)
+    proofs = {tier["name"]: tier["proof"] for tier in result.to_dict()["tiers"]}
+    assert [proofs[name] for name in ("scheduled[priority=0]", "fallback", "pack")] == [
+        "certified",
+        "counted",
+        "solver only",
+    ]
+    assert "proven (certified)" in str(result)
+    assert "proven (solver only)" in str(result)
