@@ -39,7 +39,7 @@ def test_member_without_weight_still_completes_its_gang(midsize):
     problem = build_problem(solved.cluster)
     assert len(solved.outcome.placed) == 5
     assert midsize.examination.faults_of_relaxation(problem, solved.outcome) == []
-    with midsize.mutants.mutated("no node can be filled exactly"):
+    with midsize.mutants.mutated("a gang has one member less"):
         faults = midsize.examination.faults_of_relaxation(problem, solved.outcome)
     assert {fault.is_veto for fault in faults} == {True, False}
 
