@@ -74,6 +74,7 @@ def test_custom_tier_equals_exhaustive_search(generate, functions, as_large, see
             return tiers and {**tiers, "own": (sense, value(None, self.placed, self._evicted()))}
 
     search = Enumeration(build_cluster(snapshot))
+    search.plans[0]["own"] = sense, value(None, {}, ())  # the empty plan
     search.visit()
     if as_large:
         set_search_parameters(monkeypatch, small_model=0)
