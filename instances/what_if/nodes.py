@@ -10,18 +10,19 @@ Source: kubernetes pkg/controller/podgc.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from itertools import count, islice
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
 from ...models.inputs.changes import (
     COPY_OF_NODE_PREFIX,
+    MAX_NEW_NODES,
     AddNodes,
     ChangedCluster,
     CordonNode,
     Outage,
     RemoveNode,
     ZoneDown,
+    names_of_new_nodes,
 )
 from ...models.lifecycle.daemons import is_daemon, target_node
 from ...models.lifecycle.node_factory import NodeFactory, cordoned
@@ -33,9 +34,6 @@ if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.resource_api import ResourceSlice
     from ...models.snapshot import Snapshot
-
-MAX_NEW_NODES: Final = 10_000
-"""The most nodes that one change may add; Kubernetes supports 5,000."""
 
 
 def _node(snapshot: Snapshot, name: str) -> Node:
@@ -156,9 +154,10 @@ def add(
         raise KubestowError(f"cannot add {change.count} nodes; the count must be from 1 to {MAX_NEW_NODES}")
     snapshot = changed.snapshot
     used_names = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
-    unused_names = (name for k in count(1) if (name := f"{group}-new-{k}") not in used_names)
     factory = NodeFactory(source, original.nodes)
-    copies = [_NodeCopy(template, source, name) for name in islice(unused_names, change.count)]
+    copies = [
+        _NodeCopy(template, source, name) for name in names_of_new_nodes(group, change.count, used_names)
+    ]
     return replace(
         changed,
         snapshot=replace(

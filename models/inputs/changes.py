@@ -5,12 +5,16 @@ Each change serialises itself with `document`; docs/what-if.md describes the for
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from dataclasses import dataclass, field
+from itertools import count, islice
 from typing import Any, Final
 
 from ..kubernetes.node import ZONE
 from ..snapshot import Snapshot
+
+MAX_NEW_NODES: Final = 10_000
+"""The most nodes that one change adds."""
 
 COPY_OF_NODE_PREFIX: Final = "like:"
 """In `like:NODE`, the prefix that makes new nodes copies of an existing node."""
@@ -221,3 +225,9 @@ class ChangedCluster:
     unreachable: tuple[str, ...] = ()
     peers: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     rollouts: Mapping[tuple[str, str], frozenset[str]] = field(default_factory=dict)
+
+
+def names_of_new_nodes(source: str, number: int, used: Container[str]) -> tuple[str, ...]:
+    """Return the names of the next copies of a node or template."""
+    names = (f"{source}-new-{k}" for k in count(1))
+    return tuple(islice((name for name in names if name not in used), number))

@@ -13,7 +13,7 @@ from functools import cached_property
 from typing import Any, Final
 
 from ..kubernetes.karpenter import NodePool
-from .changes import AddNodes, ChangeSet
+from .changes import MAX_NEW_NODES, AddNodes, ChangeSet
 
 PRICE_SCALE: Final = 1_000_000
 """Prices are added in millionths of a currency unit."""
@@ -120,8 +120,9 @@ class Catalogue:
                 item for offer, _ in new_nodes if not offer.copied_from for item in offer.objects
             ),
             changes=tuple(
-                AddNodes(f"like:{offer.name}" if offer.copied_from else offer.name, n)
+                AddNodes(f"like:{offer.name}" if offer.copied_from else offer.name, min(left, MAX_NEW_NODES))
                 for offer, n in new_nodes
+                for left in range(n, 0, -MAX_NEW_NODES)
             ),
         )
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, field
+from math import inf
 from typing import TYPE_CHECKING, Final, Protocol
 
 from ...solver.bounds.bound import Source
@@ -84,8 +85,8 @@ class BuyingState(SearchState, ABC):
         """The purchase of the best plan."""
 
     @abstractmethod
-    def max_useful_nodes(self) -> Counts:
-        """Return the most nodes of each offer that a plan as good as the best can use."""
+    def max_useful_nodes(self) -> Counts | None:
+        """Return the most nodes of each offer that a plan as good as the best can use; None if unbounded."""
 
     @abstractmethod
     def master_size(self, max_nodes: Counts) -> int:
@@ -106,8 +107,9 @@ class JointModel(Method):
     name = "CP-SAT"
     state: BuyingState
 
-    def _size(self) -> int:
-        return self.state.master_size(self.state.max_useful_nodes())
+    def _size(self) -> float:
+        max_nodes = self.state.max_useful_nodes()
+        return inf if max_nodes is None else self.state.master_size(max_nodes)
 
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough, and this is the first open tier. It solves all tiers."""
@@ -135,6 +137,8 @@ class JointModel(Method):
         state.commit_candidate()  # evaluate any candidate, so that the best plan is up to date
         state.announce_step("round and purchase as one model")
         max_nodes = state.max_useful_nodes()
+        if max_nodes is None:
+            return False
         start = monotonic()
         master = state.master(max_nodes)
         deadline = min(deadline, state.deadline.reserving(_RESERVED_TRIALS * state.trial_seconds))

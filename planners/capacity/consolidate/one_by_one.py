@@ -13,7 +13,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.planning.packing import first_node
-from ...disruption.rebalance.decoding import outcome_of
+from ...disruption.rebalance.decoding import outcome_of, passes_replay
 from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import freed_nodes
 from .round import PurchaseRound
@@ -87,7 +87,8 @@ def one_by_one(
             destinations[cluster.node_index[name]] = False
             evicted = [cluster.pod_index[first_cluster.pods[i].key] for i in pods]
             after, steps = try_moving(purchase.problem, before, evicted, destinations, first_node)
-            if steps is not None:
+            # A new node may add a spread domain, or DaemonSet pods, that make an earlier binding invalid.
+            if steps is not None and (purchase is plan.purchase or passes_replay(purchase.problem, moves)):
                 plan = _PartialPlan(purchase, moves + steps, after, destinations)
                 receiving_nodes.update(node for _, _, node in purchase.moves_by_name(steps))
                 break

@@ -1,8 +1,8 @@
 """Search for the cheapest consolidation.
 
-The baseline (`one_by_one`) gives a first plan. Three methods then take turns under the solver's scheduler:
-the aggregate relaxation, a search for moves, and CP-SAT on the master problem. A *purchase* (`Counts`) is a
-number of new nodes for each offer. It is evaluated by searching for moves on the cluster with those nodes.
+The baseline (`one_by_one`) gives a first plan. Four methods then take turns under the solver's scheduler:
+the aggregate relaxation, a search for moves, provisioning, and CP-SAT on the master problem. A *purchase*
+(`Counts`) is a number of new nodes for each offer. It is evaluated by searching for moves with those nodes.
 
 A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
 *closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
@@ -29,6 +29,7 @@ from ..provision.estimate import Estimator
 from ..provision.order import PurchaseLimits
 from ..provision.sample import sample_offers
 from .one_by_one import one_by_one
+from .provisioned import Provisioning
 from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
 
@@ -94,10 +95,10 @@ def search(
         listener=listener,
         plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
-    # `dict.fromkeys` removes duplicates.
-    purchases_to_try = list(dict.fromkeys([autoscaler_purchase, *state.plan_by_purchase]))
     try:
-        schedule(state, methods(state, purchases_to_try))
+        schedule(
+            state, methods(state, list(dict.fromkeys([autoscaler_purchase, baseline.purchase_round.counts])))
+        )
     except BaseException as error:
         if not is_interrupt(error):
             raise
@@ -108,7 +109,10 @@ def search(
 def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
     """Return the methods, in the order in which urgent ones get their turns. They share `purchases`."""
     joint_model = JointModel(state)
-    return [AggregateBounds(state, purchases), PurchaseMoves(state, purchases, joint_model), joint_model]
+    moves, provisioning = PurchaseMoves(state, purchases), Provisioning(state, joint_model)
+    # The relaxation's purchases make use of moves, whereas provisioning packs new nodes better.
+    planning = (provisioning, moves) if provisioning.pending_share > 0.5 else (moves, provisioning)
+    return [AggregateBounds(state, purchases), *planning, joint_model]
 
 
 class AggregateBounds(Method):
@@ -132,7 +136,7 @@ class AggregateBounds(Method):
         # The problem has only a few nodes of each offer, so the first may be bought repeatedly. If an offer
         # has 3 nodes and 10 can be useful, they get 8, 1 and 1 copies.
         copies = {}
-        for (first, *others), max_nodes in zip(nodes_by_offer, state.max_useful_nodes(), strict=True):
+        for (first, *others), max_nodes in zip(nodes_by_offer, state.max_hosting_nodes(), strict=True):
             copies[first] = max_nodes - len(others)
             copies.update(dict.fromkeys(others, 1))
         return MoveRelaxation(problem, state.names, copies), nodes_by_offer
@@ -210,10 +214,9 @@ class PurchaseMoves(Method):
     name = "moves"
     state: ConsolidationState
 
-    def __init__(self, state: ConsolidationState, purchases: list[Counts], joint_model: JointModel) -> None:
+    def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
         self._purchases = purchases
-        self._joint_model = joint_model
 
     def applies(self, tier: int) -> bool:
         """Whether a purchase is left, and there is time for its round. It works on all tiers at once."""
@@ -235,11 +238,7 @@ class PurchaseMoves(Method):
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
         is_round_built = counts in state.plan_by_purchase
         remaining = state.deadline.remaining - (0 if is_round_built else trial_seconds)
-        # If no other purchase or method is left, this search gets all the time.
-        is_last = (
-            not self._purchases and counts == state.best_purchase and not self._joint_model.applies(tier)
-        )
         if remaining > trial_seconds:
             seconds = max(_PURCHASE_SHARE * remaining, _TRIALS_PER_PURCHASE * trial_seconds)
-            state.solve_purchase(counts, remaining if is_last else min(seconds, remaining))
+            state.solve_purchase(counts, min(seconds, remaining))
         return True

@@ -6,15 +6,17 @@ by `nodes`, the number of new nodes.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
+from ....framework.state.moves import Bind, Leave, Mark
 from ....models import tiers
-from ....solver.deadline import uninterrupted
+from ....solver.deadline import NEVER, uninterrupted
 from ....solver.plans.objective import ObjectiveVector, TierValue
-from ...disruption.rebalance.decoding import outcome_of
+from ...disruption.rebalance.decoding import outcome_of, passes_replay
 from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NEW_NODES_TIER
@@ -25,13 +27,14 @@ from .master import ConsolidationMaster
 from .round import PurchaseRound
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....solver.plans.outcome import Outcome
+    from ...disruption.rebalance.state import MoveState
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 
@@ -104,16 +107,15 @@ class ConsolidationState(BuyingState):
         """The purchase of the best plan."""
         return self.best.purchase_round.counts
 
-    @property
-    def _min_purchase(self) -> Counts:
-        """The nodes that must be bought: a group with 3 nodes and a `min_group_size` of 5 needs 2."""
-        return PurchaseLimits(self.request.provisioning.catalogue, budget=None).minimum
+    @cached_property
+    def _limits(self) -> PurchaseLimits:
+        return PurchaseLimits(self.request.provisioning.catalogue, budget=None)
 
     @cached_property
     def problem_with_sample_nodes(self) -> tuple[Problem, list[list[int]]]:
         """The problem with at least one optional new node of each offer, and those nodes by offer."""
         provisioning = self.request.provisioning
-        counts = tuple(max(count, 1) for count in self._min_purchase)
+        counts = tuple(max(count, 1) for count in self._limits.minimum)
         expanded = provisioning.expand_with_fitting_daemons(counts)
         # The new nodes are not prepaid: each costs its price only if it is used.
         round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, prepaid=False)
@@ -121,7 +123,7 @@ class ConsolidationState(BuyingState):
         return build_problem(round_.cluster, self.listener, round_.mobility), nodes
 
     @cached_property
-    def _nodes_for_daemons(self) -> Counts:
+    def _nodes_for_daemons(self) -> list[int | None]:
         """By offer, the most nodes that can be worth buying only for their DaemonSet pods.
 
         For example, a pod with affinity to a DaemonSet may need one of its pods in the zone.
@@ -132,31 +134,23 @@ class ConsolidationState(BuyingState):
         minimum_nodes = sum(self.request.min_group_size.values())
         return nodes_for_daemons(problem, one_node_per_offer, minimum_nodes)
 
-    def max_useful_nodes(self) -> Counts:
-        """Return the most nodes of each offer that a plan as good as the best can use.
+    @property
+    def _max_price(self) -> int | None:
+        """The best plan's price, once no more pods can be placed."""
+        return None if any(self.gaps()[: len(self.request.provisioning.levels)]) else self.value(tiers.PRICE)
 
-        Once no more pods can be placed, the best plan's price is a limit too.
-        """
-        provisioning = self.request.provisioning
-        catalogue = provisioning.catalogue
-        movable_pods = len(self.best.purchase_round.move_round.mobility.replacement_by_pod)
-        pods = len(provisioning.pending) + movable_pods
-        places_max_pods = not any(self.gaps()[: len(provisioning.levels)])
-        group_limits = {item.name: item.maximum for item in catalogue.limits}
-        max_nodes = []
-        for offer, min_bought, for_daemons in zip(
-            catalogue.offers, self._min_purchase, self._nodes_for_daemons, strict=True
-        ):
-            # A new node is useful if it hosts a pod, if its DaemonSet pods help one, or if its group needs it
-            # to keep its minimum size. That may be the whole minimum, since existing nodes can be removed.
-            useful = max(pods, for_daemons, self.request.min_group_size[offer.group])
-            limits = [
-                limit for limit in (useful, offer.stock, group_limits[offer.group]) if limit is not None
-            ]
-            if places_max_pods and offer.price:
-                limits.append(max(self.value(tiers.PRICE) // offer.price, min_bought))
-            max_nodes.append(min(limits))
-        return tuple(max_nodes)
+    def max_hosting_nodes(self) -> Counts:
+        """Return the most nodes of each offer that can each host a pod, or replace their whole group."""
+        request = self.request
+        pods = len(request.provisioning.pending) + len(
+            self.best.purchase_round.move_round.mobility.replacement_by_pod
+        )
+        useful = (max(pods, request.min_group_size[offer.group]) for offer in self._limits.catalogue.offers)
+        return self._limits.capped(useful, self._max_price)
+
+    def max_useful_nodes(self) -> Counts | None:
+        """Return the most nodes of each offer that a plan as good as the best can use."""
+        return self._limits.max_nodes(self.max_hosting_nodes(), self._nodes_for_daemons, self._max_price)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Estimate the pairs of a class and a node in the master problem."""
@@ -167,11 +161,14 @@ class ConsolidationState(BuyingState):
         """Build the master problem."""
         return ConsolidationMaster(self.request, max_nodes, self.listener)
 
-    def solve_purchase(self, counts: Counts, seconds: float) -> bool:
+    def solve_purchase(
+        self, counts: Counts, seconds: float, targets: Mapping[str, str] | None = None
+    ) -> bool:
         """Search the moves after a purchase, and keep a better plan; return whether the result is proven.
 
         Each search has another seed. It continues from the purchase's plan in `plan_by_purchase` if there is
-        one, and otherwise builds the round again and starts from kube-scheduler's bindings.
+        one, and otherwise builds the round again and starts from kube-scheduler's bindings. `targets` is a
+        further start: the nodes of pending and running pods, in the order of binding.
         """
         if counts in self.solved_purchases:
             return True
@@ -186,6 +183,8 @@ class ConsolidationState(BuyingState):
             search = MoveSearch(round_.problem, options, None, self.listener)
             moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy_moves
             outcome, _ = outcome_of(round_.problem, moves)
+            if targets:
+                _offer_targets(search.state, targets)
             search.run([outcome])
         self._searches += 1
         self.interrupted |= search.state.interrupted  # by Ctrl-C
@@ -199,3 +198,22 @@ class ConsolidationState(BuyingState):
         if all(map(search.state.is_proven, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases
+
+
+def _offer_targets(state: MoveState, targets: Mapping[str, str]) -> None:
+    """Offer the plan that takes pods to their targets: in the given order if valid, or else in another."""
+    problem, cluster = state.problem, state.problem.cluster
+    assert problem.mobility is not None
+    class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+    moves: list[Move] = []
+    for key, name in targets.items():
+        pod = cluster.pod_index.get(key, -1)
+        new = problem.mobility.rules.replacement_of(pod)
+        if new in class_of:
+            moves += [Mark(pod), Leave(pod)] if new != pod else []
+            moves.append(Bind(new, cluster.node_index[name]))
+    if passes_replay(problem, moves):
+        state.offer(*outcome_of(problem, moves))
+    else:
+        places = Counter((class_of[move.pod], move.node) for move in moves if isinstance(move, Bind))
+        state.offer_placement([move.pod for move in moves if isinstance(move, Leave)], places, NEVER)

@@ -6,7 +6,7 @@ searches model no more nodes than are useful, so a bound that is too low here wo
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -18,14 +18,10 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
     from ....encoders.problem import Problem
-    from .trial import Counts
-
-# Stands for any number of nodes. Each has a daemon, and Kubernetes supports no more pods than this.
-_UNLIMITED: Final = 150_000
 
 
-def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int) -> Counts:
-    """Return, for each offer, the most new nodes whose daemons can help to place a pod.
+def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int) -> list[int | None]:
+    """Return, for each offer, the most new nodes whose daemons can help to place a pod; None for any.
 
     Parameters
     ----------
@@ -37,7 +33,7 @@ def nodes_for_daemons(problem: Problem, nodes: Sequence[int], minimum_nodes: int
     daemons_by_offer = [list(problem.state.pods_on(node)) for node in nodes]
     for_affinity = _nodes_for_affinity(problem, daemons_by_offer)
     for_spread = _nodes_for_spread(problem, daemons_by_offer, minimum_nodes)
-    return tuple(map(max, for_affinity, for_spread))
+    return [None if n is None else max(n, other) for n, other in zip(for_spread, for_affinity, strict=True)]
 
 
 def _nodes_for_affinity(problem: Problem, daemons_by_offer: Sequence[list[int]]) -> list[int]:
@@ -52,7 +48,7 @@ def _nodes_for_affinity(problem: Problem, daemons_by_offer: Sequence[list[int]])
 
 def _nodes_for_spread(
     problem: Problem, daemons_by_offer: Sequence[list[int]], minimum_nodes: int
-) -> list[int]:
+) -> Sequence[int | None]:
     """Return the nodes of each offer whose daemons suffice to raise an empty domain to the fullest one."""
     cluster = problem.cluster
     # A count class is a set of pods that selectors cannot tell apart.
@@ -89,5 +85,5 @@ def _nodes_for_spread(
     if len(multi_node_constraints) > 1:
         # Nodes that fill a domain of one constraint can raise the fullest domain of another, which then needs
         # further nodes, and so on. No bound is known for that.
-        return [_UNLIMITED if count else 0 for count in max_nodes]
+        return [None if count else 0 for count in max_nodes]
     return max_nodes

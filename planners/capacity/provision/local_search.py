@@ -21,6 +21,8 @@ then the price; then the number of new nodes.
 from __future__ import annotations
 
 from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -28,7 +30,9 @@ import numpy as np
 from ....solver.arrays.counters import Rule
 from ....solver.arrays.model import OUT
 from ....solver.deadline import Deadline
+from ....solver.kernel.search import run_task
 from ....solver.local.search import LocalSearch
+from ....solver.search.scheduler import MAX_THREADS
 from ...packing.node_exchange import Exchange, Layout, NodeExchange
 from ...packing.priced_model import base_model
 
@@ -280,7 +284,19 @@ class PurchaseSearch(NodeExchange):
         for index, target in enumerate(targets):
             if local.best is not None and local.best.costs[index] > target and not deadline.expired:
                 tier = index + 1  # `LocalSearch` numbers the tiers from 1
-                local.improve(tier, deadline if tier == len(targets) else deadline.fraction(_LEVEL_SHARE))
+                self._race(local, tier, deadline if tier == len(targets) else deadline.fraction(_LEVEL_SHARE))
         if local.best is None:
             return supply.packing_without_pods(supply.counts(hint.offers))
         return supply.from_assignment(priced, local.best.assignment)
+
+    def _race(self, local: LocalSearch, tier: int, deadline: Deadline) -> None:
+        """Improve a tier with one walk for each worker; the first that gains stops the others."""
+        is_compiled = self.kernel is not run_task  # interpreted walks cannot run in parallel
+        threads = min(self._supply.provisioning.options.workers, MAX_THREADS) if is_compiled else 1
+        with ThreadPoolExecutor(threads) as pool:
+            others = [
+                pool.submit(copy_context().run, local.improve, tier, deadline) for _ in range(threads - 1)
+            ]
+            local.improve(tier, deadline)
+        for walk in others:
+            walk.result()

@@ -92,7 +92,7 @@ class AggregateBounds(_PurchaseMethod):
 
     @cached_property
     def _relaxation(self) -> PurchaseRelaxation:
-        return PurchaseRelaxation(self.state.supply, self.state.max_nodes)
+        return PurchaseRelaxation(self.state.supply, self.state.max_hosting_nodes)
 
     def _best_needs_price_bound(self, tier: int) -> bool:
         """Whether `_bound_price_of_best` has work to do on a tier."""
@@ -293,7 +293,7 @@ class PricedPurchases(PricedSearch):
         state = self.state
         if state.local_search is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
             return False
-        return 0 < sum(state.max_nodes_within_price(self._max_price(tier))) <= _MAX_NODES_FOR_SALE
+        return 0 < sum(state.max_nodes_within_price(self._max_price(tier)) or ()) <= _MAX_NODES_FOR_SALE
 
     def model(self, tier: int) -> PricedModel:
         """Return a tier's model, building it if needed. It includes the nodes of the best packing."""
@@ -301,7 +301,9 @@ class PricedPurchases(PricedSearch):
         price = self._max_price(tier)
         if price not in self._models:
             current = state.supply.counts(state.packing().offers)
-            max_nodes = tuple(map(max, state.max_nodes_within_price(price), current))
+            useful = state.max_nodes_within_price(price)
+            assert useful is not None
+            max_nodes = tuple(map(max, useful, current))
             self._models[price] = state.supply.choice_model(max_nodes)
         return self._models[price]
 

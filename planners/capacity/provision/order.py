@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     import numpy.typing as npt
 
     from ....framework.definitions.arrays import Ints
-    from ....models.inputs.purchases import Catalogue
+    from ....models.inputs.purchases import Catalogue, GroupLimits
     from .trial import Counts
 
     Floats = npt.NDArray[np.float64]
@@ -96,6 +96,38 @@ class PurchaseLimits:
             )
             raise KubestowError(f"the minimum sizes of the node groups (min) alone cost {reason}")
         return purchase
+
+    def max_nodes(
+        self, hosting: Counts, for_daemons: Iterable[int | None], price: int | None
+    ) -> Counts | None:
+        """Return the most nodes of each offer that are useful and cost at most `price`; None if unbounded.
+
+        A node is useful as one of `hosting`, or `for_daemons` (see `nodes_for_daemons`).
+        """
+        max_nodes = []
+        for k, count in enumerate(for_daemons):
+            caps = self._caps(k, price) + ([] if count is None else [max(count, hosting[k])])
+            if not caps:
+                return None
+            max_nodes.append(min(caps))
+        return tuple(max_nodes)
+
+    def capped(self, counts: Iterable[int], price: int | None = None) -> Counts:
+        """Cut each offer's nodes to those that the limits allow, and that `price` can buy."""
+        return tuple(min([count, *self._caps(k, price)]) for k, count in enumerate(counts))
+
+    def _caps(self, k: int, price: int | None) -> list[int]:
+        offer = self.catalogue.offers[k]
+        caps = [cap for cap in (offer.stock, self.groups[offer.group].maximum) if cap is not None]
+        caps += (limit.maximum // limit.weights[k] for limit in self.catalogue.shared if k in limit.weights)
+        return caps + [
+            total // offer.price for total in (price, self.budget) if offer.price and total is not None
+        ]
+
+    @cached_property
+    def groups(self) -> dict[str, GroupLimits]:
+        """The limits of each group, by name."""
+        return {group.name: group for group in self.catalogue.limits}
 
     def with_one_node(self, offers: Iterable[int], counts: Counts) -> Counts:
         """Add one node of the least bought of `offers`; return `counts` itself if the limits allow none."""

@@ -17,13 +17,12 @@ from ....encoders.topology_spread import spread_groups
 from ....framework.rules.spread import hard_constraints
 from ....models.kubernetes.node import HOSTNAME
 from ...packing.exclusion import pod_limits
-from .daemon_nodes import nodes_for_daemons
 
 if TYPE_CHECKING:
     from ....encoders.problem import Problem
     from ....encoders.topology_spread import SpreadGroup
     from ....framework.definitions.arrays import Bools, Ints
-    from .trial import Counts, ProvisioningProblem
+    from .trial import ProvisioningProblem
 
 
 @dataclass(frozen=True)
@@ -75,17 +74,6 @@ class OfferSample:
                 if not uncounted_nodes.any():
                     pods[cls.index] = pods[cls.index][:max_pods]
         return pods
-
-    def max_useful_nodes(self, minimum_nodes: int) -> Counts:
-        """Return how many nodes of each offer can host a pod, or help one through their DaemonSet pods.
-
-        `minimum_nodes` is the sum of the groups' minimum sizes.
-        """
-        # Each node needs a pod of its own, so an offer needs at most one node for each pod that it accepts.
-        accepts_class = self.pod_limits(self.nodes) > 0
-        for_pods = self.sizes @ accepts_class
-        for_daemons = nodes_for_daemons(self.problem, self.nodes.tolist(), minimum_nodes)
-        return tuple(map(max, for_pods.tolist(), for_daemons))
 
 
 def _max_new_pods(group: SpreadGroup, is_new: Bools) -> int | None:

@@ -46,6 +46,8 @@ if TYPE_CHECKING:
 # The second expander is skipped if the first took more than both these seconds and this share of the time.
 _SLOW_EXPANDER_SECONDS: Final = 2.0
 _SLOW_EXPANDER_SHARE: Final = 0.25
+# The worse expander's nodes are not built if it has this many more than the better one.
+_MAX_EXTRA_BASELINE_NODES: Final = 1_000
 # `UnsteeredSearch` gets the time for this many evaluations, but at most this share of the remaining time. If
 # the deadline has passed, it still gets the minimum.
 _UNSTEERED_EVALUATIONS: Final = 12
@@ -81,7 +83,12 @@ class PurchaseResult:
 
 
 def search(
-    provisioning: ProvisioningProblem, budget: int | None, deadline: Deadline, begin: Callable[[str], None]
+    provisioning: ProvisioningProblem,
+    budget: int | None,
+    deadline: Deadline,
+    begin: Callable[[str], None],
+    *,
+    steered: bool = False,
 ) -> PurchaseResult:
     """Find the best purchase.
 
@@ -91,6 +98,8 @@ def search(
         The most that it may cost, in millionths.
     begin : callable
         Called with each step's description.
+    steered : bool
+        Whether the pods will be steered to their nodes, so that no purchase for kube-scheduler is needed.
 
     Raises
     ------
@@ -111,7 +120,7 @@ def search(
     # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
     answer_seconds = trial_seconds / 2
     unsteered_seconds = min(_UNSTEERED_EVALUATIONS * trial_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining)
-    reserve = answer_seconds + unsteered_seconds
+    reserve = 0 if steered else answer_seconds + unsteered_seconds
     # The state builds its own `covering`, the greedy heuristic that adds nodes for unplaced pods, and its own
     # `local_search`, which is None if the problem has no array model.
     state = PurchaseState(
@@ -128,7 +137,7 @@ def search(
     unsteered = None
     try:
         _improve(state, autoscaler_packing)
-        if state.best.greedy_placed < state.best.placed_by_level and not state.interrupted:
+        if state.best.greedy_placed < state.best.placed_by_level and not (steered or state.interrupted):
             begin("a purchase for kube-scheduler")
             unsteered_deadline = max(
                 deadline.reserving(answer_seconds), Deadline.after(_MIN_UNSTEERED_SECONDS)
@@ -177,21 +186,29 @@ def _autoscaler_purchases(
     Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and
     `trial_seconds`: the longest time that one of these evaluations took.
     """
-    autoscaler_purchases = {}
-    packings = []
-    trial_seconds = 0.0
+    packings = {}
     for expander in EXPANDERS:
         begin(f"autoscaler scale-up ({expander})")
         start = monotonic()
         estimator = Estimator(supply.provisioning, supply.sample, supply.limits)
-        counts, placed = estimator.choose_purchase(expander)
-        packings.append(supply.packing_of_plan(counts, placed))
-        evaluation_start = monotonic()
-        autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=_NO_SEARCH_SECONDS)
-        trial_seconds = max(trial_seconds, monotonic() - evaluation_start)
-        if monotonic() - start > max(_SLOW_EXPANDER_SECONDS, _SLOW_EXPANDER_SHARE * deadline.remaining):
+        packings[expander] = supply.packing_of_plan(*estimator.choose_purchase(expander))
+        if _was_slow(start, deadline):
             break
-    return autoscaler_purchases, min(packings, key=supply.costs), trial_seconds
+    best = min(packings.values(), key=supply.costs)
+    autoscaler_purchases = {}
+    trial_seconds = 0.0
+    for expander, packing in sorted(packings.items(), key=lambda item: supply.costs(item[1])):
+        if len(packing.offers) <= len(best.offers) + _MAX_EXTRA_BASELINE_NODES:
+            start, counts = monotonic(), supply.counts(packing.offers)
+            autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=_NO_SEARCH_SECONDS)
+            trial_seconds = max(trial_seconds, monotonic() - start)
+            if _was_slow(start, deadline):
+                break
+    return dict(sorted(autoscaler_purchases.items())), best, trial_seconds
+
+
+def _was_slow(start: float, deadline: Deadline) -> bool:
+    return monotonic() - start > max(_SLOW_EXPANDER_SECONDS, _SLOW_EXPANDER_SHARE * deadline.remaining)
 
 
 def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:

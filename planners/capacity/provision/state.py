@@ -27,6 +27,7 @@ from ...packing.exclusion import pod_limits
 from ...packing.priced_model import NEW_NODES_TIER, has_array_model
 from ..joint_search import BuyingState
 from .covering import Covering
+from .daemon_nodes import nodes_for_daemons
 from .local_search import PurchaseSearch
 from .master import PurchaseMaster
 from .supply import offer_of_each_node
@@ -113,32 +114,24 @@ class PurchaseState(BuyingState):
     # -- limits on new nodes --
 
     @cached_property
-    def max_nodes(self) -> Counts:
-        """The most nodes of each offer that can help a pod, within stock, group sizes and the price limit."""
-        supply, catalogue = self.supply, self.supply.provisioning.catalogue
-        groups = {group.name: group for group in catalogue.limits}  # each has a minimum and a maximum size
-        useful = supply.sample.max_useful_nodes(sum(group.minimum for group in catalogue.limits))
-        max_nodes = []
-        for k, offer in enumerate(catalogue.offers):
-            group = groups[offer.group]
-            wanted = max(useful[k], group.minimum)  # a group's minimum is bought even if it helps no pod
-            caps = [cap for cap in (offer.stock, group.maximum) if cap is not None]
-            # A limit that groups share, such as their total CPUs, has a weight for one node of each offer.
-            caps += (limit.maximum // limit.weights[k] for limit in catalogue.shared if k in limit.weights)
-            max_nodes.append(min([wanted, *caps]))
-        return self.max_nodes_within_price(supply.limits.budget, tuple(max_nodes))
+    def max_hosting_nodes(self) -> Counts:
+        """The most nodes of each offer that can each host a pod, or make up their group's minimum."""
+        sample, limits = self.supply.sample, self.supply.limits
+        accepted = sample.sizes @ (sample.pod_limits(sample.nodes) > 0)
+        minimums = (limits.groups[offer.group].minimum for offer in limits.catalogue.offers)
+        return limits.capped(map(max, accepted.tolist(), minimums))
 
-    def max_nodes_within_price(self, price: int | None, max_nodes: Counts | None = None) -> Counts:
-        """Return `max_nodes`, cut to the nodes of each offer that `price` can buy; None is no limit."""
-        if max_nodes is None:
-            max_nodes = self.max_nodes
-        if price is None:
-            return max_nodes
-        pairs = zip(max_nodes, self.supply.prices.tolist(), strict=True)
-        return tuple(min(n, price // node_price) if node_price else n for n, node_price in pairs)
+    @cached_property
+    def _nodes_for_daemons(self) -> list[int | None]:
+        minimum_nodes = sum(self.supply.limits.minimum)
+        return nodes_for_daemons(self.problem, self.supply.sample.nodes.tolist(), minimum_nodes)
 
-    def max_useful_nodes(self) -> Counts:
-        """Return `max_nodes`, limited by the best price once no more pods can be placed."""
+    def max_nodes_within_price(self, price: int | None) -> Counts | None:
+        """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
+        return self.supply.limits.max_nodes(self.max_hosting_nodes, self._nodes_for_daemons, price)
+
+    def max_useful_nodes(self) -> Counts | None:
+        """Return the useful nodes, limited by the best price once no more pods can be placed."""
         is_placement_proven = all(map(self.is_proven, self.supply.level_tiers))
         return self.max_nodes_within_price(self.best.price if is_placement_proven else None)
 

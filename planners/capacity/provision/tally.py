@@ -13,7 +13,7 @@ constraints, its result equals that of kube-scheduler's filters.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
@@ -32,7 +32,7 @@ from ...packing.exclusion import conflicts
 from .order import ExpansionOption, sorted_for_first_fit
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Sequence
+    from collections.abc import Hashable, Sequence
 
     from ....framework.definitions.arrays import Ints
     from .order import Placed, PurchaseLimits
@@ -182,7 +182,8 @@ class FirstFitPacker:
             chosen = placed.get(cluster.pods[i].key)
             if chosen is not None and chosen in self._free:
                 self._place_pod(self._class_of[i], chosen, self._free[chosen])
-        for c, run in self._runs([i for i in self._pending if cluster.pods[i].key not in placed], purchase):
+        unplaced = self._sorted([i for i in self._pending if cluster.pods[i].key not in placed], purchase)
+        for c, run in groupby(unplaced, self._class_of.__getitem__):
             for i in run:
                 fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
@@ -210,25 +211,27 @@ class FirstFitPacker:
         n = int(self._sample.nodes[offer])
         saved_tally = self._tally
         self._tally = {counter: dict(by_domain) for counter, by_domain in saved_tally.items()}
-        pending = [i for i in self._pending if self._allowed[self._class_of[i], n]]
+        # Consecutive pods of one class stay together in the estimator's order, so only the first is sorted.
+        by_class = groupby(self._pending, self._class_of.__getitem__)
+        runs = {run[0]: run for run in (deque(pods) for c, pods in by_class if self._allowed[c, n])}
         grown = purchase
         placements: dict[int, NodeCopy] = {}
-        while pending and (larger := self._limits.with_one_node([offer], grown)) != grown:
+        while runs and (larger := self._limits.with_one_node([offer], grown)) != grown:
             node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
             fits = np.all(self._demand <= free, axis=1)  # by class
-            for c, run in self._runs(pending, larger):
-                for i in run:
-                    if not (fits[c] and self._admits(c, node)):
-                        break
+            for first in self._sorted(list(runs), larger):
+                c, run = self._class_of[first], runs[first]
+                while run and fits[c] and self._admits(c, node):
                     self._place_pod(c, node, free)
-                    placements[i] = node
+                    placements[run.popleft()] = node
                     fits = np.all(self._demand <= free, axis=1)
+                if not run:
+                    del runs[first]
             if len(placements) == placed_before:
                 break
             grown = larger
-            pending = [i for i in pending if i not in placements]
         self._tally = saved_tally
         new_nodes = grown[offer] - purchase[offer]
         if not new_nodes:
@@ -285,12 +288,12 @@ class FirstFitPacker:
         # A pod that matches its own terms may be the first such pod.
         return self_matching and not any(any(self._tally[counter].values()) for counter in counters)
 
-    def _runs(self, pods: Sequence[int], purchase: Counts) -> Iterator[tuple[int, Iterator[int]]]:
-        """Sort pods in the estimator's order; yield each run of pods of one class, as (class, pods)."""
+    def _sorted(self, pods: Sequence[int], purchase: Counts) -> list[int]:
+        """Sort pods in the estimator's order."""
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
         size = cluster.allocatable.astype(float)
         total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ purchase
         ordered = sorted_for_first_fit(
             chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total
         )
-        return groupby(ordered.tolist(), self._class_of.__getitem__)
+        return list(ordered.tolist())

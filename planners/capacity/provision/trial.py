@@ -17,6 +17,7 @@ from ....encoders.build import build_problem
 from ....framework.build import build_cluster
 from ....framework.state.moves import Bind
 from ....models import tiers
+from ....models.inputs.changes import names_of_new_nodes
 from ....models.lifecycle.daemons import is_daemon, is_mirror, target_node
 from ....models.lifecycle.owners import owner_key
 from ....models.progress import ignore_progress
@@ -151,6 +152,12 @@ class ProvisioningProblem:
             limits = (item if item.name in usable else replace(item, minimum=0) for item in catalogue.limits)
             self.catalogue = replace(catalogue, offers=tuple(offers), limits=tuple(limits))
 
+    def on(self, snapshot: Snapshot) -> ProvisioningProblem:
+        """Return the problem of the same offers for another cluster."""
+        return ProvisioningProblem(
+            snapshot, self.catalogue, self.options, self._change, listener=self._listener
+        )
+
     def _too_small(self, probes: int) -> dict[str, str]:
         """Return the offers whose nodes cannot hold their own DaemonSet and static pods, with the reason."""
         has_node_pods = any(is_daemon(pod) or is_mirror(pod) for pod in self.snapshot.pods)
@@ -197,7 +204,7 @@ class ProvisioningProblem:
         if counts not in self._expanded:
             changed = self._change(self.snapshot, self.catalogue.change_set(counts))
             snapshot, daemons = with_daemons_and_budgets(self.snapshot, changed)
-            self._expanded[counts] = ExpandedCluster(snapshot, _by_offer(changed, counts), daemons)
+            self._expanded[counts] = ExpandedCluster(snapshot, self.new_node_names(counts), daemons)
         return self._expanded[counts]
 
     def cluster_of(self, expanded: ExpandedCluster) -> Cluster:
@@ -206,8 +213,10 @@ class ProvisioningProblem:
         return self._last
 
     def new_node_names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
-        """Return the names of the new nodes of each offer, without placing their DaemonSet pods."""
-        return _by_offer(self._change(self.snapshot, self.catalogue.change_set(counts)), counts)
+        """Return the names of the new nodes of each offer, without building them."""
+        used = {node.name for node in self.snapshot.nodes}
+        pairs = zip(self.catalogue.offers, counts, strict=True)
+        return tuple(names_of_new_nodes(offer.name, count, used) for offer, count in pairs)
 
     def expand_with_fitting_daemons(self, counts: Counts) -> ExpandedCluster:
         """Return the cluster with a purchase, omitting DaemonSet pods that do not fit on the new nodes.
@@ -273,9 +282,3 @@ def _admissible_part(cluster: Cluster, nodes: Mapping[str, str]) -> Outcome:
         return outcome
     problem = build_problem(cluster)
     return apply_and_fill(problem, salvage(problem, attempted.moves, {}), {}).outcome
-
-
-def _by_offer(changed: ChangedCluster, counts: Counts) -> tuple[tuple[str, ...], ...]:
-    """Divide the new nodes of a purchase by offer."""
-    names = iter(changed.new_nodes)
-    return tuple(tuple(next(names) for _ in range(n)) for n in counts)

@@ -16,6 +16,7 @@ from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.capacity.consolidate.master import ConsolidationMaster
+from kubestow.planners.capacity.consolidate.provisioned import Provisioning
 from kubestow.planners.capacity.provision.owned import owned_nodes
 from kubestow.solver.backends.lexicographic import LexicographicResult
 
@@ -309,3 +310,32 @@ def test_highest_seed_is_accepted():
     objects = cluster(existing_node("a", "large"), ONE.on("a"))
     result = consolidate(objects, groups(SMALL, LARGE), apply_changes, options=options)
     assert result.optimal.price == 1
+
+
+def test_purchase_in_a_new_zone_does_not_invalidate_earlier_bindings():
+    """Once zone b exists, the pending pod may no longer join the running one in zone a."""
+    zone = "topology.kubernetes.io/zone"
+    web = ONE.spread(zone)
+    objects = [
+        existing_node("old", "large").label(**{zone: "a"}),
+        node("fixed", cpu="2").label(**{zone: "a"}),
+        pod("other").req(cpu="2").owned().on("old"),
+        pod("filler").req(cpu="2").owned("DaemonSet/d").on("old"),
+        web.on("fixed"),
+        web.named("pending"),
+    ]
+    answer = run_consolidate(objects, [LARGE | {"zones": ["a"]}, node_group("cheap", "5", 1, zones=["b"])])
+    assert (answer.heuristic.price, answer.optimal.price, answer.waiting) == (3, 1, ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("home", ["", "a"], ids=["pending pods", "displaced pods"])
+def test_provisioning_alone_finds_a_mixed_purchase(monkeypatch, home):
+    def only_provisioning(state, purchases):
+        return [Provisioning(state, joint_search.JointModel(state))]
+
+    monkeypatch.setattr(search_module, "methods", only_provisioning)
+    pods = [ONE.named(f"p{k}").req(cpu=cpu) for k, cpu in enumerate("442")]
+    objects = [existing_node("a", "huge", cpu="16"), *(item.on(home) for item in pods)] if home else pods
+    answer = run_consolidate(objects, [SMALL, LARGE, node_group("huge", "16", 20)])
+    assert (answer.optimal.price, answer.waiting) == (7, ())

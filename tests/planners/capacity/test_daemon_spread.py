@@ -1,5 +1,7 @@
 """New nodes without a pod of their own are useful if their DaemonSet pods fill a spread domain."""
 
+from dataclasses import replace
+
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.what_if import cluster, node, pod, workload
@@ -96,11 +98,13 @@ def test_pod_that_needs_more_daemons_than_there_are_pods_is_placed(planner, case
     assert (answer.status, scheduled.value, price.value) == ("OPTIMAL", 1, sum(purchase))
 
 
+@pytest.mark.slow
 def test_bound_holds_for_two_topology_keys_and_unlimited_groups():
     objects, node_groups, purchase = two_topology_keys()
     snapshot = cluster(AGENT, *objects)
     catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": node_groups})
     problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
     assert problem.evaluate(purchase, seconds=0).placed_by_level == (1,)
-    scheduled, *_ = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS).optimal.tiers
+    options = replace(OPTIONS, time_limit=1)  # no method can close the gap
+    scheduled, *_ = consolidate(snapshot, catalogue, apply_changes, options=options).optimal.tiers
     assert scheduled.bound == 1

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import pytest
 from support.assertions.plans import OPTIONS
+from support.builders import lifecycle
 from support.builders.core import cluster, group, key, node, pod
 from support.generators.purchases import best_objective, tiny_purchase
 from support.oracle.filter_estimator import Filters
@@ -522,3 +523,24 @@ def test_the_nodes_are_bounded_by_the_price(monkeypatch):
 def test_nodes_for_a_gang_start_in_one_zone():
     gang = group("g", key("zone"), gang=3), ONE.req(cpu="2").member("g").times(3)
     assert solve_relaxation(cluster(*gang), groups(ZONES)).counts == (3, 0, 0)
+
+
+def test_purchase_beyond_the_limit_of_one_change_is_split():
+    catalogue = lifecycle.offers(lifecycle.offer("m"))
+    assert [change.count for change in catalogue.change_set((10_001,)).changes] == [10_000, 1]
+
+
+@pytest.mark.slow
+def test_nodes_of_a_much_larger_baseline_are_never_built():
+    built = []
+
+    def recording(snapshot, change_set):
+        built.append(sum(change.count for change in change_set.changes))
+        return apply_changes(snapshot, change_set)
+
+    catalogue = lifecycle.offers(
+        lifecycle.offer("tiny", "1", price=1), lifecycle.offer("big", "100.5", price=10)
+    )
+    snapshot = cluster(pod("p").req(cpu="1").times(1200))
+    assert provision(snapshot, catalogue, recording, options=OPTIONS).purchase.price == 120
+    assert max(built) < 1200
