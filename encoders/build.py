@@ -19,6 +19,7 @@ from ..framework.definitions.arrays import ArrayPool
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
 from ..framework.planning.measures.custom_tiers import custom_tiers
+from ..framework.planning.measures.preferences import occupying_pods
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets, charged_budgets
@@ -268,6 +269,7 @@ def _preemptible_classes(
             info.usage,
             info.min_priority_to_violate_pdb,
             info.terminating,
+            bool(occupying_pods(cluster)[i]),
             min_evictor_priority,
             claims.get(i, ()),
             _tier_traits(cluster, i),

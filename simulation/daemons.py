@@ -3,8 +3,7 @@
 A node is eligible if the template names no other node, its labels satisfy the template's nodeSelector and
 required affinity, and its hard taints are tolerated. A running pod stays if only a NoSchedule taint was
 added. Free capacity is ignored: the pod is created, and stays pending until it fits or can preempt. Each pod
-is pinned by an affinity to its node's name, which replaces the template's terms. A changed template applies
-only to new pods.
+is pinned by an affinity to its node's name, which replaces the template's terms.
 
 Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_util.go.
 """
@@ -18,6 +17,7 @@ from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemon_sets import daemon_spec, daemons_on, eligibility
 from ..models.lifecycle.daemons import target_node
+from ..models.lifecycle.rollouts import daemon_set_pace
 from .agenda import LATE
 from .disruptions import Disruptions
 from .owned_pods import OwnedPods, WorkloadKey
@@ -42,6 +42,7 @@ class Daemons:
         self._owned_pods = OwnedPods(world, {_KIND: DaemonSet})
         self._pods_by_node: dict[tuple[WorkloadKey, str], dict[str, None]] = {}
         self._dirty_sets: dict[WorkloadKey, None] = {}
+        self._rolling: dict[str, None] = {}  # the sets that may have outdated pods
         self._dirty_nodes: dict[str, None] = {}
         self._run_is_scheduled = False
         world.listeners.add(self._changed, "Pod", owned=True)  # only pods that have an owner
@@ -70,6 +71,9 @@ class Daemons:
             self._world.listeners.wake(self._node_subscription)
             if new is None:
                 self._owned_pods.deleted(item)
+            elif isinstance(old, DaemonSet):
+                self._owned_pods.edited(old, item)
+                self._rolling[item.key] = None
             self._dirty_sets[item.kind, item.key] = None
             self._schedule_run()
         elif isinstance(item, Node):
@@ -79,7 +83,7 @@ class Daemons:
     def _pod_changed(self, pod: Pod, old: KubeObject | None, new: KubeObject | None) -> None:
         """If the pod belongs to a DaemonSet, record its change and have its node reconciled."""
         is_update = old is not None and new is not None
-        if is_update and not pod.is_terminal:
+        if is_update and not (pod.is_terminal or self._rolling):
             return  # it still counts as its node's pod, so there is nothing to create or delete
         set_key = self._owned_pods.parent(pod)
         if set_key is None:
@@ -126,6 +130,27 @@ class Daemons:
                     self._reconcile(item, current_node)
                 else:
                     self._delete_unbound(item, name)
+            if item.key in self._rolling:
+                self._roll_out(item)
+
+    def _roll_out(self, item: DaemonSet) -> None:
+        """Replace as many outdated pods as the set's pace allows. Unready ones do not have to wait."""
+        owned, pods = self._owned_pods, self._owned_pods.pods(item)
+        outdated = {target_node(pod): pod for pod in pods if owned.is_due(item, pod)}
+        updated = {target_node(pod): pod for pod in pods if not owned.is_due(item, pod)}
+        if not outdated:
+            del self._rolling[item.key]
+        limit, surges = daemon_set_pace(item, len(outdated | updated))
+        waiting = len({target_node(pod) for pod in pods if not owned.is_ready(pod)})
+        for name, pod in outdated.items():
+            if not owned.is_ready(pod) or (name in updated and owned.is_ready(updated[name])):
+                self._disruptions.delete(pod)
+            elif name not in updated and waiting < limit and (node := self._world.node(name)):
+                waiting += 1
+                if surges:
+                    self._create(item, node)
+                else:
+                    self._disruptions.delete(pod)
 
     # -- one set on one node ------------------------------------------------------------
 
@@ -139,14 +164,18 @@ class Daemons:
         should_schedule, should_keep = eligibility(item, node, self._world.gates)
         pods = self._pods(item, node.name)
         if should_schedule and not pods:
-            spec = daemon_spec(item, node)
-            update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
-            self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
-            return
+            self._create(item, node)
+        if should_keep:  # a rollout removes the outdated ones
+            pods = [pod for pod in pods if not self._owned_pods.is_due(item, pod)]
         # If there are several, keep one, preferably a bound pod that is not terminating.
         best_first = sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))
         for pod in best_first[1:] if should_keep else best_first:
             self._disruptions.delete(pod)
+
+    def _create(self, item: DaemonSet, node: Node) -> None:
+        spec = daemon_spec(item, node)
+        update = {"affinity": spec.affinity, "tolerations": spec.tolerations}
+        self._owned_pods.create(item, item.spec.template, self._owned_pods.next_name(item), spec=update)
 
     def _delete_unbound(self, item: DaemonSet, node: str) -> None:
         """Delete the pending pods of a removed node; its bound pods are deleted with the node."""

@@ -71,6 +71,8 @@ class OwnedPods:
             owned[new.key] = None
         elif old is not None:
             owned.pop(old.key, None)
+            if key[0] == "DaemonSet":  # a StatefulSet may recreate the pod from that template
+                self.earlier_templates.pop(old.key, None)
 
     def deleted(self, item: KubeObject) -> None:
         """Record a workload's deletion, which makes its pods orphans."""

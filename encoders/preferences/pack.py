@@ -1,4 +1,4 @@
-"""Encode `--prefer pack`: minimise the number of nodes that have a pod in the final state.
+"""Encode `--prefer pack`: minimise the number of nodes that are not empty in the final state.
 
 `framework.planning.measures.preferences.nodes_in_use` measures the same for a finished plan.
 """
@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...framework.planning.measures.preferences import occupied_nodes, occupying_pods
 from ...models.checkpoints import with_checkpoints
 from ..terms import Terms
 
@@ -19,11 +20,11 @@ if TYPE_CHECKING:
 def encode(ctx: Context) -> None:
     """Register the tier `pack`."""
     problem = ctx.problem
-    node_of = problem.state.node_of
-    n_unevictable = np.bincount(node_of[list(problem.fixed_pods)], minlength=problem.cluster.n_nodes)
-    used = Terms(constant=int((n_unevictable > 0).sum()))
-    for node in with_checkpoints(np.flatnonzero(n_unevictable == 0).tolist()):
-        victims = problem.victims_on.get(node, ())
+    always_used = occupied_nodes(problem.cluster, problem.state, list(problem.fixed_pods))
+    is_occupying = occupying_pods(problem.cluster)
+    used = Terms(constant=int(always_used.sum()))
+    for node in with_checkpoints(np.flatnonzero(~always_used).tolist()):
+        victims = [v for v in problem.victims_on.get(node, ()) if is_occupying[v.pods[0]]]
         if not ctx.classes_on(node) and not victims:
             continue
         literal = ctx.model.new_bool_var(f"used[{problem.cluster.node_names[node]}]")

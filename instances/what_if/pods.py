@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.lifecycle.daemons import is_daemon
+from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from ...models.lifecycle.restarts import restarts_of
@@ -44,7 +45,10 @@ def delete_and_recreate_pods(
         key for group in {restarts.restarted_with.get(key, ()) for key in keys} for key in group
     } - keys
     pods = [*pods, *(pod for pod in before.pods if pod.key in restarted)]
-    fates = {pod.key: "removed" if failed_nodes and is_daemon(pod) else fate_of(pod, owners) for pod in pods}
+    node_bound = {
+        pod.key for pod in pods if failed_nodes and (is_daemon(pod) or stops_with_node(owners.kinds, pod))
+    }
+    fates = {pod.key: "removed" if pod.key in node_bound else fate_of(pod, owners) for pod in pods}
     reasons = not_replaced(
         before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes, disruption=disruption
     )

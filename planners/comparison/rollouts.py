@@ -10,7 +10,6 @@ pkg/controller/statefulset/stateful_set_control.go.
 
 from __future__ import annotations
 
-from collections import deque
 from dataclasses import dataclass, field, replace
 from itertools import count
 from typing import TYPE_CHECKING
@@ -29,9 +28,11 @@ from ...models.lifecycle.owners import Owners, active_pods, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.rollouts import (
+    awaited_pods,
+    daemon_set_pace,
+    deployment_sizes,
     new_replica_set,
     rolling_workloads,
-    rollout_limits,
     template_hash,
     updates_pod,
 )
@@ -257,40 +258,27 @@ class _RolloutSimulator:
 
     def _roll_deployment(self, item: Deployment, rollout: _RolloutState) -> None:
         """Roll out a Deployment within its maxSurge and maxUnavailable, or recreate all its pods."""
-        desired = item.spec.replicas
-        old = deque(sorted(rollout.old, key=deletion_rank))
-        recreates = item.spec.strategy.type == "Recreate"
-        surge, unavailable = rollout_limits(item, desired)
-        max_total, min_available = desired + surge, max(desired - unavailable, 0)
-        while recreates and old:
-            self._delete(old.popleft())
-        # Scale the new ReplicaSet up and the old one down, until a pass changes nothing.
-        target_new = 0  # how many of the new pods the ReplicaSet wants so far
+        old, n_current = sorted(rollout.old, key=deletion_rank), len(rollout.current)
+        new: list[str] = []  # the pods that the new ReplicaSet wants so far
         progress = None
-        while progress != (len(old), target_new, len(self.created)):
-            progress = (len(old), target_new, len(self.created))
-            max_updated = min(desired, max_total - len(old))  # the most up-to-date pods within maxSurge
-            target_new = max(target_new, max_updated - len(rollout.current))
-            for key in rollout.new[:target_new]:
+        while progress != (progress := (len(old), len(new), len(self.created))):
+            ready = sum(map(self._is_ready, rollout.current)) + sum(map(self._is_bound, new))
+            n_new, n_old = deployment_sizes(item, new=n_current + len(new), new_ready=ready, old=len(old))
+            old.sort(key=self._is_ready)
+            for pod in old[: len(old) - n_old]:
+                self._delete(pod)
+            old, new = old[len(old) - n_old :], rollout.new[: max(n_new - n_current, 0)]
+            for key in new:
                 if not self._create(key):
                     break
             self._schedule()
-            # Delete as many old pods as maxUnavailable allows, counting all of them as if they were ready.
-            # Those that are not ready go first.
-            ready = sum(map(self._is_ready, rollout.current))
-            ready += sum(map(self._is_bound, rollout.new[:target_new]))
-            surplus = len(old) + ready - min_available
-            old = deque(sorted(old, key=self._is_ready))
-            for _ in range(min(surplus, len(old))):
-                self._delete(old.popleft())
 
     def _roll_stateful_set(self, item: StatefulSet, rollout: _RolloutState) -> None:
         """Replace a StatefulSet's pods from the highest ordinal down, and stop at the first that is stuck."""
-        ordered = item.spec.pod_management_policy != "Parallel"
         for key in rollout.new:
-            ordinal = ordinal_of(rollout.replaces[key])
-            higher = [pod for pod in rollout.current if ordinal_of(pod) > ordinal]
-            if unready := self._unready((*rollout.old, *rollout.current) if ordered else higher):
+            if unready := self._unready(
+                awaited_pods(item, rollout.replaces[key], rollout.old + rollout.current)
+            ):
                 self._failures[key] = f"is not updated until {unready[0]} is ready"
                 return
             self._delete(rollout.replaces[key])
@@ -301,17 +289,16 @@ class _RolloutSimulator:
 
     def _roll_daemon_set(self, item: DaemonSet, rollout: _RolloutState) -> None:
         """Roll out a DaemonSet node by node, until it completes or too many new pods are stuck."""
-        surge, unavailable = rollout_limits(item, len(rollout.new) + len(rollout.current))
+        max_stuck, surge = daemon_set_pace(item, len(rollout.new) + len(rollout.current))
         replaced = {pod.key for pod in rollout.replaces.values()}
         for pod in (pod for pod in rollout.old if pod.key not in replaced):
             self._delete(pod)
         # The new pods whose node still has a ready old pod.
         serving = {key for key, pod in rollout.replaces.items() if self._is_ready(pod)}
         stuck = len(self._unready(rollout.current))
-        # The other nodes come first, and are updated regardless of the limit on stuck pods. That limit is
-        # maxSurge if it is set, and otherwise maxUnavailable.
+        # The other nodes come first, and are updated regardless of the limit on stuck pods.
         for key in sorted(rollout.new, key=serving.__contains__):
-            if key in serving and stuck >= (surge or unavailable):
+            if key in serving and stuck >= max_stuck:
                 return
             old = rollout.replaces.get(key)
             if old and not surge:

@@ -1,7 +1,10 @@
 """The real controllers behave as the answers predict."""
 
+import pytest
 from support.control_plane.client import pod_path, poll_until
 from support.control_plane.objects import node, workload
+
+from kubestow.models.kubernetes.workload_kinds import BUILT_IN_KINDS
 
 
 def test_unready_statefulset_pod_blocks_drain_of_successor(cluster):
@@ -35,3 +38,54 @@ def test_lower_partition_resumes_rollout_that_hangs_as_predicted(cluster):
     cluster.shell(f"kubectl patch statefulset db -n shop -p '{patch}'")
     cluster.await_unschedulable("db")
     assert [pod["spec"].get("nodeName") for pod in cluster.pods("db")] == ["n1", None, "n1"]
+
+
+@pytest.mark.parametrize("kind", BUILT_IN_KINDS)
+def test_deleted_pod_is_replaced_when_the_table_says(cluster, kind):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 500, kind=kind), workload("marker", 500, kind="Job"))
+    before = cluster.uids("web")
+    cluster.plane.kubelet.frozen.add("n1")
+    cluster.shell("kubectl delete pod -n shop -l app=web --wait=false")
+    if BUILT_IN_KINDS[kind].replaces == "at-once":
+        poll_until(lambda: cluster.uids("web") - before)
+    else:  # a Job reacts only after a second, so by then the other controller has seen its deletion
+        cluster.shell("kubectl delete pod -n shop -l app=marker --wait=false")
+        poll_until(lambda: cluster.uids("marker"))
+        assert not cluster.uids("web") - before
+    cluster.plane.kubelet.frozen.clear()
+    poll_until(lambda: (uids := cluster.uids("web")) and not uids & before)
+
+
+@pytest.mark.parametrize("kind", BUILT_IN_KINDS)
+def test_template_edit_has_the_effect_that_the_table_says(cluster, kind):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 500, kind=kind))
+    before, effect = cluster.uids("web"), BUILT_IN_KINDS[kind].template_edit
+    cluster.shell(
+        f"kubectl set resources {kind} web -n shop --requests cpu=1", code=int(effect == "rejected")
+    )
+    if effect == "rolls-out":
+        poll_until(lambda: (uids := cluster.uids("web")) and not uids & before)
+    elif effect == "new-pods":
+        cluster.shell(f"kubectl scale {kind} web -n shop --replicas 2")
+        cluster.await_running("web", 2)
+        requests = {
+            pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in cluster.pods("web")
+        }
+        assert requests == {"500m", "1"}
+
+
+def test_script_cleans_up_under_a_kuberc(cluster):
+    options = {"delete": ("interactive", "true"), "patch": ("dry-run", "client"), "get": ("output", "wide")}
+    defaults = [
+        {"command": command, "options": [{"name": name, "default": value}]}
+        for command, (name, value) in options.items()
+    ]
+    kuberc = {"apiVersion": "kubectl.config.k8s.io/v1beta1", "kind": "Preference", "defaults": defaults}
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 500))
+    cluster.add(node("n2"))
+    cluster.apply(cluster.ask("drain", "n1"), KUBERC=str(cluster.save(kuberc, "kuberc")))
+    assert cluster.nodes_of("web") == ["n2"]
+    assert not cluster.leftovers()

@@ -145,3 +145,15 @@ def test_idle_claim_is_deallocated(cluster):
     change = Patch("ResourceClaim/shop/idle", {"status": {"allocation": None}})
     cluster.shell(*kubectl_lines(snapshot_of([node("n1")]), ChangeSet(name="free", changes=(change,))))
     cluster.await_running("web")
+
+
+def test_job_without_retries_survives_the_suggested_move(cluster):
+    rule = {"action": "Ignore", "onPodConditions": [{"type": "DisruptionTarget"}]}
+    cluster.add(node("n1"))
+    cluster.run(
+        workload("train", 2000, kind="Job", extra={"backoffLimit": 0, "podFailurePolicy": {"rules": [rule]}})
+    )
+    cluster.add(node("n2"), bare_pod("web", 3000, nodeSelector={HOST: "n1"}))
+    cluster.shell(script_suggesting_only(cluster, "move"))
+    cluster.await_running("web")
+    poll_until(lambda: cluster.nodes_of("train") == ["n2"])

@@ -5,12 +5,14 @@ Each measure takes the final state `end`, and `placed`, which maps each newly sc
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
+from ....models.kubernetes.workload_kinds import KindTable
+from ....models.lifecycle.daemons import keeps_node_in_use
 from ...cycle.runtime import framework_for
 from ...definitions import names
 from ...index.caches import Dependency, cached
@@ -22,15 +24,32 @@ from ...state.state import State
 from .skew import excess
 
 if TYPE_CHECKING:
-    from ...definitions.arrays import Ints
+    from ...definitions.arrays import Bools, Ints
     from ...index.affinity import AffinityTerm
 
 PreferenceValue = Callable[[Cluster, State, Mapping[int, int]], int]
 
 
 def nodes_in_use(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
-    """Nodes that hold a pod in the end state."""
-    return int((_pods_by_node(cluster, end) > 0).sum())
+    """Nodes that are not empty in the end state."""
+    return int(occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0)).sum())
+
+
+def occupied_nodes(cluster: Cluster, state: State, pods: Sequence[int] | Ints) -> Bools:
+    """Return the nodes that some placed pods keep in use; bool[N]."""
+    indices = np.array(pods, dtype=np.int64)
+    return (
+        np.bincount(state.node_of[indices[occupying_pods(cluster)[indices]]], minlength=cluster.n_nodes) > 0
+    )
+
+
+@cached(Dependency.INPUT)
+def occupying_pods(cluster: Cluster) -> Bools:
+    """Return the pods that keep their node in use; bool[P]. A newly scheduled pod always does."""
+    kinds = KindTable(cluster.snapshot.custom_resources)
+    return np.array(
+        [info.initial_node < 0 or keeps_node_in_use(info.pod, kinds) for info in cluster.pods], bool
+    )
 
 
 def squared_load(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:

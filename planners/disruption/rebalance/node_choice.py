@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ....framework.planning.measures.preferences import occupied_nodes
 from ....models import tiers
 from ...packing.priced_model import OptionalNodes
 
@@ -59,7 +60,7 @@ def _kept_nodes(problem: Problem) -> Bools:
     mobility, count = problem.mobility, problem.cluster.n_nodes
     assert mobility is not None
     if mobility.goal == "pack":
-        return np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=count) > 0
+        return occupied_nodes(problem.cluster, problem.state, list(problem.fixed_pods))
     return (
         mobility.cannot_be_freed
         if mobility.goal in ("free-nodes", "cheapest")

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.planning.measures.preferences import max_points
+from ....framework.planning.measures.preferences import max_points, occupied_nodes
 from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import containing_errors
@@ -123,7 +123,9 @@ class MoveState(SearchState):
         if mobility.goal == "admit":
             return np.ones(cluster.n_nodes, dtype=np.bool_)
         _, end = outcome_of(self.problem, self.incumbent.best.moves)
-        return end.pod_count > 0 if mobility.goal == "pack" else ~freed_nodes(cluster, mobility, end)
+        if mobility.goal == "pack":
+            return occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
+        return ~freed_nodes(cluster, mobility, end)
 
     def offer_placement(
         self, victims: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline

@@ -11,9 +11,12 @@ from support.control_plane.client import NAMESPACE, collection, poll_until
 from support.control_plane.objects import DRA, resource, shared_objects
 
 SETTINGS = {"APPLY": "1", "POLL_SECONDS": "0.1", "WAIT_SECONDS": "90"}
-WORKLOADS = {"apps/v1": ("Deployment", "StatefulSet", "DaemonSet"), "batch/v1": ("Job",)}
+WORKLOADS = {
+    "apps/v1": ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet"),
+    "batch/v1": ("Job",),
+    "v1": ("ReplicationController",),
+}
 OTHER_OBJECTS = {
-    "apps/v1": ("ReplicaSet",),
     "policy/v1": ("PodDisruptionBudget",),
     "v1": ("Pod", "PersistentVolumeClaim", "PersistentVolume", "Node", "LimitRange", "ResourceQuota"),
     DRA: ("ResourceSlice", "ResourceClaim"),

@@ -58,6 +58,8 @@ def workload(name, cpu, replicas=1, kind="Deployment", extra=None, **pod_spec):
         )
     if kind != "DaemonSet":
         spec["replicas"] = replicas
+    if kind == "ReplicationController":
+        return resource("v1", kind, name, spec=spec)
     return resource("apps/v1", kind, name, spec={"selector": selector(name), **spec})
 
 

@@ -167,7 +167,7 @@ class _MoveSearch:
         if self.goal == "skew":
             return (self._skew(running),)
         if self.goal == "pack":
-            return (sum(count > 0 for count in pods_per_node),)
+            return (len({int(node_of[i]) for i in running if not self._goes_with_its_node(i)}),)
         if self.goal == "spread":
             return (sum(count**2 for count in pods_per_node),)
         assert self.goal == "free-nodes", self.goal

@@ -233,7 +233,12 @@ def final_placement(cluster, placed, removed):
 
 
 def nodes_in_use(cluster, placed, removed):
-    return len(set(final_placement(cluster, placed, removed).values()))
+    def counts(pod):
+        owners = {owner.kind for owner in pod.metadata.owner_references}
+        return not (pod.is_terminating or owners & {"DaemonSet", "Node"})
+
+    nodes = final_placement(cluster, placed, removed)
+    return len({node for i, node in nodes.items() if i in placed or counts(cluster.pods[i].pod)})
 
 
 def squared_load(cluster, placed, removed):
