@@ -16,6 +16,7 @@ from ...framework.certificates.verifier import NodeVerifier
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
+from ...framework.planning.measures.preferences import nodes_in_use
 from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State
 from ...models import tiers
@@ -49,6 +50,9 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     try:
         replay(cluster, plan, prefer)
     except ReplayFailure as error:
+        if prefer == "pack" and (rest := _without_old_pack_tier(cluster, plan)):
+            detail = "it counts nodes that run only DaemonSet or terminating pods, as releases up to 0.3 did"
+            return [*check_plan(snapshot, rest), Finding("the tier pack", None, detail)]
         refuted = Finding(_refuted_claim(cluster, plan, prefer), False, str(error))
         findings = [refuted] if refuted.claim == _EVERY_STEP else [replayed, refuted]
         return [*findings, *_check_bounds(cluster, plan, prefer), _unchecked_fields(plan)]
@@ -59,6 +63,16 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
         *_check_bounds(cluster, plan, prefer),
         _unchecked_fields(plan),
     ]
+
+
+def _without_old_pack_tier(cluster: Cluster, plan: Plan) -> Plan | None:
+    """Return a plan without its last tier, if that has the value of an earlier definition of `pack`."""
+    with suppress(ReplayFailure):
+        end = replay_moves(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)).end
+        if plan.tiers[-1].value == (end.pod_count > 0).sum() != nodes_in_use(cluster, end, {}):
+            status = "OPTIMAL" if all(tier.proven for tier in plan.tiers[:-1]) else plan.status
+            return plan.model_copy(update={"tiers": plan.tiers[:-1], "status": status})
+    return None
 
 
 def _unchecked_fields(plan: Plan) -> Finding:

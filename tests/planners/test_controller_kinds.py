@@ -17,6 +17,9 @@ from kubestow.models.kubernetes.workload_kinds import (
     WORKLOAD_KINDS,
 )
 from kubestow.models.lifecycle.owners import workloads_in
+from kubestow.planners.check.plans import check_plan
+from kubestow.solver.api import solve_round
+from kubestow.solver.options import SolveOptions
 
 ROWS = [*BUILT_IN_KINDS.values(), *WORKLOAD_KINDS, UNKNOWN_KIND]
 each_row = pytest.mark.parametrize("row", ROWS, ids=lambda row: f"{row.kind}.{row.group}")
@@ -195,3 +198,13 @@ def test_pack_and_free_nodes_agree_on_empty_nodes(owner, terminating):
     for goal in ("pack", "free-nodes"):
         tiers = ks.rebalance(snapshot, goal=goal, workers=1).answer.optimal.tiers
         assert [(tier.value, tier.proven) for tier in tiers] == [(1, True), (1, True)]
+
+
+@pytest.mark.parametrize("value, is_refuted", [(1, False), (2, False), (3, True)])
+def test_check_accepts_a_stored_pack_tier_that_counts_daemons(value, is_refuted):
+    snapshot = cluster(*NODES, pod("daemon", "a", "DaemonSet/d"), pod("old", "b"), pod("new"))
+    plan = solve_round(snapshot, SolveOptions(prefer="pack", workers=1)).plan
+    assert plan.placed() == {"shop/new": "b"}
+    stored = plan.tiers[-1].model_copy(update={"value": value, "bound": value})
+    findings = check_plan(snapshot, plan.model_copy(update={"tiers": (*plan.tiers[:-1], stored)}))
+    assert any(finding.holds is False for finding in findings) == is_refuted
