@@ -15,6 +15,7 @@ from ..instances.scenarios.loader import load_scenario
 from ..models.ecosystem.rules import UnmodelledRules, cause_of
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Arrivals, Put, Scenario
+from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
@@ -153,6 +154,10 @@ def _conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:
     reported = {item.cause for item in conditions}
     causes = map(cause_of, UnmodelledRules(scenario.snapshot, later).all_names())
     conditions += tuple(VerdictCondition(cause=cause, pods=()) for cause in causes if cause not in reported)
+    workloads = (w for w in (*scenario.snapshot.custom_resources, *later) if isinstance(w, CustomWorkload))
+    if any(pod_set.waits_for for item in workloads for pod_set in item.spec.reduced_pod_sets):
+        cause = "not modelled: the later start of a JobSet's Jobs by dependsOn or startupPolicy"
+        conditions += (VerdictCondition(cause=cause, pods=()),)
     if scenario.snapshot.quotas:
         cause = "not modelled: preemption by job queues for later jobs, and changes of quotas"
         conditions += (VerdictCondition(cause=cause, pods=()),)

@@ -10,7 +10,7 @@ from dataclasses import replace
 from itertools import chain
 from typing import Final
 
-from ...models.kubernetes import kai, kueue, lws, volcano
+from ...models.kubernetes import jobset, kai, kueue, lws, volcano
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
@@ -20,10 +20,11 @@ from ..size_limits import MAX_PODS
 from .gang import Gang
 from .kueue_workloads import is_active
 from .operator_pods import detailed_demands, shared_claims
-from .translation import PodDemand, Translation, annotation_or_label
+from .translation import PodDemand, Translation, annotation_or_label, group_pods_by
 
 # The labels that pods take over from their workload.
 _INHERITED: Final = (kueue.QUEUE, kueue.PRIORITY_CLASS, kai.QUEUE, kai.PRIORITY_CLASS, volcano.QUEUE)
+_NESTED_LEVELS: Final = (lws.EXCLUSIVE, lws.SUBGROUP_EXCLUSIVE)
 
 
 def create_pods(translation: Translation) -> None:
@@ -66,19 +67,33 @@ def translate(translation: Translation) -> None:
         if unit.workload:
             _report_startup_order(translation, unit.workload, waiting)
         # The first pod of a subgroup matches no other in all its affinity terms, so it could leave its group.
-        level = ""
-        if any(annotation_or_label(pod, lws.SUBGROUP_EXCLUSIVE) for pod in waiting):
-            level = annotation_or_label(waiting[0], lws.EXCLUSIVE)
-        if level and not ungrouped:
+        if not ungrouped and any(
+            all(annotation_or_label(pod, key) for key in _NESTED_LEVELS) for pod in waiting
+        ):
             translation.caveat(f"not modelled: {lws.EXCLUSIVE} with subgroups in another gang", waiting)
         if unit.kind_spec.starts_together and ungrouped and waiting and len(pods) > 1:
             # "Job" stands for any workload that is a gang without a gang scheduler. Being an operator's pod
             # says nothing about whether the pod's scheduler is modelled.
-            gang = Gang(unit.name, len(pods), pods, required=(level,) if level else ())
-            translation.add("Job", gang, record_scheduler=False)
+            translation.add("Job", _gang(unit.name, pods), record_scheduler=False)
             translation.note(
                 f"the pods of a {unit.kind_spec.kind} are placed together or not at all", waiting
             )
+
+
+def _gang(name: str, pods: list[Pod]) -> Gang:
+    """Return the gang of a unit, in which each exclusive group is a child that shares one domain."""
+
+    def exclusive_group(pod: Pod) -> tuple[str, str]:
+        level = annotation_or_label(pod, jobset.EXCLUSIVE, lws.EXCLUSIVE)
+        group = annotation_or_label(pod, jobset.JOB_KEY, lws.GROUP_KEY)
+        applies = level and group and jobset.NODE_SELECTOR not in pod.metadata.annotations
+        return (level, group) if applies else ("", "")
+
+    children = [
+        Gang(str(k), len(members), members, required=(level,) if level else ())
+        for k, ((level, _), members) in enumerate(group_pods_by(pods, exclusive_group).items())
+    ]
+    return Gang(name, len(children), children=children)
 
 
 def _report_pods_from_kueue_templates(translation: Translation) -> None:

@@ -16,6 +16,7 @@ from ...models.kubernetes.volcano import VolcanoJob
 from ...models.lifecycle.gang_marks import has_gang_marks
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
+from ..gangs.kueue_defaults import DefaultQueues
 from ..gangs.translate import retranslated
 from ..profiles import with_default_profiles
 
@@ -23,6 +24,14 @@ from ..profiles import with_default_profiles
 def with_gangs(scenario: Scenario) -> Scenario:
     """Add the translator and the scheduler profiles, if the scenario has such gangs."""
     start = scenario.snapshot
+    defaults = DefaultQueues(start)
+    events = (
+        replace(event, action=Put(tuple(map(defaults.queued, event.action.objects))))
+        if isinstance(event.action, Put)
+        else event
+        for event in scenario.events
+    )
+    scenario = replace(scenario, events=tuple(events))
     objects = [*start.pods, *start.jobs, *start.deployments, *start.stateful_sets, *start.custom_resources]
     for event in scenario.events:
         if isinstance(event.action, Put):

@@ -259,3 +259,32 @@ def test_extended_resource_toleration_is_inferred_from_a_running_pod(on_pod, in_
         obj("batch/v1", "Job", "new", template=template(containers=containers)),
     ]
     assert placed_count(objects, expand=True) == placed
+
+
+def simulated(tmp_path, cluster, *added):
+    events = [{"at": "1s", "add": list(added)}]
+    scenario = {"name": "s", "duration": "100s", "cluster": {"objects": cluster}, "events": events}
+    (tmp_path / "s.yaml").write_text(yaml.safe_dump(scenario))
+    return kubestow.simulate(tmp_path / "s.yaml")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cores, scheduled", [(1, 0), (2, 2)])
+def test_simulated_job_joins_the_default_local_queue(tmp_path, cores, scheduled):
+    new = obj("batch/v1", "Job", "acme", parallelism=2, template=template())
+    assert f"{scheduled} pods scheduled" in str(
+        simulated(tmp_path, [*nodes(a1x=4), *quota_queue(cores, "default")], new)
+    )
+
+
+@pytest.mark.slow
+def test_simulation_of_dependent_jobs_is_conditional(tmp_path):
+    result = simulated(
+        tmp_path,
+        nodes(a1x=8),
+        job_set(replicated_job("a"), after("Complete")),
+        leader_set(2, meta={"name": "b"}),
+    )
+    [condition] = result.conditions
+    assert "dependsOn" in condition.cause
+    assert "3 pods scheduled" in str(result)
