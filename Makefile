@@ -32,7 +32,7 @@ TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test test-all lint types unit test-slow test-sweep test-wide coverage hooks test-cluster format examples picture plugins families release-tables report-pictures bench docs notebooks \
+.PHONY: help install solve test test-all lint types unit test-slow test-sweep test-wide coverage hooks test-cluster format examples picture plugins families release-tables support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
@@ -125,6 +125,15 @@ families: $(STAMP) ## bring the generator parameters in docs/reference/generator
 
 release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.docs.release_tables --write
+
+support-table: $(STAMP) ## bring the support table in docs/quotas.md up to date
+	PYTHONPATH=tests $(BIN)/python -m support.docs.support_table --write
+
+upstream-lists: $(STAMP) ## refresh tests/data/upstream from the checkouts in UPSTREAM=DIR
+	PYTHONPATH=tests $(BIN)/python -m support.upstream $(UPSTREAM)
+
+upstream-examples: $(STAMP) ## count the conditional examples in the checkouts in UPSTREAM=DIR
+	PYTHONPATH=tests $(BIN)/python -m support.upstream_examples $(UPSTREAM)
 
 report-pictures: $(STAMP) ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.docs.report_pictures
