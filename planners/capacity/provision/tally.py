@@ -13,7 +13,7 @@ constraints, its result equals that of kube-scheduler's filters.
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
+from collections import Counter, defaultdict, deque
 from dataclasses import dataclass
 from functools import partial
 from itertools import groupby
@@ -100,8 +100,15 @@ class FirstFitPacker:
         self._add_affinities()
         counters = [counter for of_class, _ in self._affinities.values() for counter in of_class]
         counters += (limit.counter for of_class in self._skew_limits.values() for limit in of_class)
-        # By counter: the pods in each domain. A domain appears with its first node.
-        self._tally: dict[_Counter, dict[Hashable, int]] = {counter: {} for counter in counters}
+        # By counter: the pods in each domain that has any.
+        self._tally: dict[_Counter, Counter[Hashable]] = {counter: Counter() for counter in counters}
+        self._counting_on: dict[int, list[_Counter]] = defaultdict(list)  # by node: they count a running pod
+        for counter in self._tally:
+            for n in np.flatnonzero(counter.running).tolist():
+                if counter.domains[n] >= 0:
+                    self._counting_on[n].append(counter)
+        self._copies: Counter[int] = Counter()  # of each node, so far
+        self._n_domains: dict[_Counter, int] = {}  # a cache, valid until `_copies` changes
         self._free: dict[NodeCopy, Ints] = {}
         self._existing = sample.existing
         without_quota = over_quota(
@@ -209,30 +216,31 @@ class FirstFitPacker:
         """
         cluster = self._sample.problem.cluster
         n = int(self._sample.nodes[offer])
-        saved_tally = self._tally
-        self._tally = {counter: dict(by_domain) for counter, by_domain in saved_tally.items()}
+        saved_tally, saved_copies = self._tally, self._copies.copy()
+        self._tally = {counter: by_domain.copy() for counter, by_domain in saved_tally.items()}
         # Consecutive pods of one class stay together in the estimator's order, so only the first is sorted.
+        accepted = self._allowed[:, n] & (self._demand <= self._capacity[:, n]).all(axis=1)
         by_class = groupby(self._pending, self._class_of.__getitem__)
-        runs = {run[0]: run for run in (deque(pods) for c, pods in by_class if self._allowed[c, n])}
+        runs = {run[0]: run for run in (deque(pods) for c, pods in by_class if accepted[c])}
         grown = purchase
         placements: dict[int, NodeCopy] = {}
         while runs and (larger := self._limits.with_one_node([offer], grown)) != grown:
             node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
-            fits = np.all(self._demand <= free, axis=1)  # by class
+            fits = (self._demand <= free).all(axis=1)  # by class
             for first in self._sorted(list(runs), larger):
                 c, run = self._class_of[first], runs[first]
                 while run and fits[c] and self._admits(c, node):
                     self._place_pod(c, node, free)
                     placements[run.popleft()] = node
-                    fits = np.all(self._demand <= free, axis=1)
+                    fits = (self._demand <= free).all(axis=1)
                 if not run:
                     del runs[first]
             if len(placements) == placed_before:
                 break
             grown = larger
-        self._tally = saved_tally
+        self._tally, self._copies, self._n_domains = saved_tally, saved_copies, {}
         new_nodes = grown[offer] - purchase[offer]
         if not new_nodes:
             return None
@@ -259,10 +267,10 @@ class FirstFitPacker:
     def _add_node(self, node: NodeCopy) -> Ints:
         """Count the running pods of a node, and return its free capacity."""
         n, _ = node
-        for counter, pods_by_domain in self._tally.items():
-            if counter.domains[n] >= 0:
-                domain = counter.domain(node)
-                pods_by_domain[domain] = pods_by_domain.get(domain, 0) + counter.running[n]
+        self._copies[n] += 1
+        self._n_domains.clear()
+        for counter in self._counting_on[n]:
+            self._tally[counter][counter.domain(node)] += counter.running[n]
         return self._capacity[:, n].copy()
 
     def _place_pod(self, c: int, node: NodeCopy, free: Ints) -> None:
@@ -276,17 +284,29 @@ class FirstFitPacker:
     def _admits(self, c: int, node: NodeCopy) -> bool:
         """Whether spread, anti-affinity, host ports and affinity allow a pod of class c on a node."""
         for counter, skew, min_domains in self._skew_limits[c]:
-            pods_by_domain = self._tally[counter]
-            count = pods_by_domain.get(counter.domain(node), 0)
-            if count > skew:  # a lower count passes whatever the minimum is, which is slow to find
-                minimum = 0 if len(pods_by_domain) < min_domains else min(pods_by_domain.values())
-                if count - minimum > skew:
-                    return False
+            count = self._tally[counter].get(counter.domain(node), 0)
+            # A count up to `skew` passes whatever the minimum is, which is slow to find.
+            if count > skew and count - self._minimum(counter, min_domains) > skew:
+                return False
         counters, self_matching = self._affinities.get(c, ((), False))
         if all(self._tally[counter].get(counter.domain(node), 0) for counter in counters):
             return True
         # A pod that matches its own terms may be the first such pod.
         return self_matching and not any(any(self._tally[counter].values()) for counter in counters)
+
+    def _minimum(self, counter: _Counter, min_domains: float) -> int:
+        """Return the count of the emptiest domain, or 0 if there are fewer than `min_domains`."""
+        occupied = self._tally[counter]
+        if len(occupied) < min_domains:  # so some domain is empty, or there are too few
+            return 0
+        if counter not in self._n_domains:
+            nodes = [n for n in self._copies if counter.domains[n] >= 0]
+            self._n_domains[counter] = (
+                sum(self._copies[n] for n in nodes)
+                if counter.per_node
+                else len({counter.domains[n] for n in nodes})
+            )
+        return min(occupied.values()) if len(occupied) >= self._n_domains[counter] else 0
 
     def _sorted(self, pods: Sequence[int], purchase: Counts) -> list[int]:
         """Sort pods in the estimator's order."""
