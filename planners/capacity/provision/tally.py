@@ -228,13 +228,13 @@ class FirstFitPacker:
             node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
-            fits = (self._demand <= free).all(axis=1)  # by class
+            fits = np.all(self._demand <= free, axis=1)  # by class
             for first in self._sorted(list(runs), larger):
                 c, run = self._class_of[first], runs[first]
                 while run and fits[c] and self._admits(c, node):
                     self._place_pod(c, node, free)
                     placements[run.popleft()] = node
-                    fits = (self._demand <= free).all(axis=1)
+                    fits = np.all(self._demand <= free, axis=1)
                 if not run:
                     del runs[first]
             if len(placements) == placed_before:
