@@ -172,9 +172,10 @@ def _check_core(
             return
         core.append(reason)
     is_undecided = document["answer"] == "open"
+    others = [rule for rule in by_identity.values() if all(rule.lift is not each.lift for each in core)]
     rules = list(by_identity.values())
     for reason, row in zip(core, document["core"], strict=True):
-        yield _check_rule_is_needed(query, reason, row, core, rules, undecided=is_undecided)
+        yield _check_rule_is_needed(query, reason, row, others, rules, undecided=is_undecided)
     # `"beside": "what runs"` says that the subject was tried with only the running pods. The domains were
     # then counted without the other pending pods, so they cannot be compared with a count of the whole input.
     ignores_other_pending = bool(document.get("beside"))
@@ -184,7 +185,6 @@ def _check_core(
     if is_undecided:
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
-    others = [reason for reason in rules if reason not in core]
     yield from _check_core_blocks(snapshot, query, subject, core, others, document)
 
 
@@ -198,7 +198,7 @@ def _rules_by_identity(subject: Subject) -> dict[tuple[Any, ...], Reason]:
     for rule in reasons_of(subject):
         if rule.translated_rule is not None:
             by_identity[rule.translated_rule.identity] = rule
-        by_identity[rule.identity] = rule
+        by_identity.update({each.identity: each for each in (*rule.merged_rules, rule)})
     return by_identity
 
 
@@ -206,7 +206,7 @@ def _check_rule_is_needed(
     query: Snapshot,
     reason: Reason,
     row: Mapping[str, Any],
-    core: list[Reason],
+    others: list[Reason],
     all_rules: list[Reason],
     *,
     undecided: bool,
@@ -216,7 +216,7 @@ def _check_rule_is_needed(
     if evidence["others"] == "standing":  # the rules outside the core stay in force
         to_lift = [rule for rule in all_rules if rule is reason]
     else:
-        to_lift = [rule for rule in all_rules if rule is reason or rule not in core]
+        to_lift = [rule for rule in all_rules if rule is reason or rule in others]
     claim = f"placeable without this rule: {row['text']}"
     return _check_by_replay(claim, lifted(query, to_lift), evidence, undecided=undecided)
 

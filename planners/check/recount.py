@@ -153,7 +153,12 @@ def _of_cordon(proof_input: ProofInput, node: Node, reason: Mapping[str, Any], r
         and (item.operator == "Exists" or not item.value)
         for item in proof_input.pod.spec.tolerations
     )
-    return "" if node.spec.unschedulable and not tolerated else "the node is not cordoned for the pod"
+    has_taint = any((t.key, t.value, t.effect) == (UNSCHEDULABLE, "", "NoSchedule") for t in node.spec.taints)
+    return (
+        ""
+        if (node.spec.unschedulable or has_taint) and not tolerated
+        else "the node is not cordoned for the pod"
+    )
 
 
 def _of_selector(

@@ -45,7 +45,8 @@ def pod_steps(inputs: StepInputs) -> Iterator[Step]:
     for info in subject.representatives:  # one pod of each class
         yield from _max_skew_steps(inputs, info)
     for reason in reasons_of(subject):
-        yield from _lifting_steps(inputs, reason)
+        for rule in reason.merged_rules or (reason,):
+            yield from _lifting_steps(inputs, rule)
     for info in subject.representatives:
         yield from _narrower_count_steps(inputs, info)
 

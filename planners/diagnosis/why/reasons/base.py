@@ -51,6 +51,8 @@ class Reason:
     translated_rule : Reason or None
         For a rule of another system, such as Kueue, the rule of the pod or group into which it was
         translated.
+    merged_rules : tuple of Reason
+        The rules that it combines, because lifting one lifts all. They have the same `lift` object.
     """
 
     kind: str
@@ -62,6 +64,7 @@ class Reason:
     location: str = ""
     permanent: bool = False
     translated_rule: Reason | None = None
+    merged_rules: tuple[Reason, ...] = ()
 
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""

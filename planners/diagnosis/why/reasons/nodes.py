@@ -6,6 +6,7 @@ the rule from a snapshot (see `base`).
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -30,10 +31,12 @@ UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
 
 def reasons(subject: Subject) -> Iterator[Reason]:
     """Yield each taint, cordon, selector label and affinity requirement that may exclude a node."""
+    taints: list[Reason] = []
     if any(is_filtered_by(subject, info, names.TAINT_TOLERATION) for info in subject.representatives):
-        yield from _taints(subject)
+        taints = list(_taints(subject))
     if any(is_filtered_by(subject, info, names.NODE_UNSCHEDULABLE) for info in subject.representatives):
-        yield from _cordons(subject)
+        taints = _with_cordons(subject, taints)
+    yield from taints
     for info in subject.representatives:
         yield from _selectors(subject, info)
 
@@ -77,13 +80,24 @@ def _tolerate(toleration: Toleration, spec: PodSpec) -> dict[str, Any]:
     return {"tolerations": (*spec.tolerations, toleration)}
 
 
-def _cordons(subject: Subject) -> Iterator[Reason]:
+def _with_cordons(subject: Subject, taints: list[Reason]) -> list[Reason]:
+    """Add the reason of cordoned nodes. It includes their taint, because one toleration lifts both."""
     nodes = [node.name for node in subject.cluster.nodes if node.spec.unschedulable]
     if not nodes or not _untolerated(subject, Taint(key=UNSCHEDULABLE, effect="NoSchedule")):
-        return
+        return taints
+    cordon = _cordon(subject, nodes)
+    for taint in taints:
+        if [taint.facts[name] for name in ("key", "value", "effect")] == [UNSCHEDULABLE, "", "NoSchedule"]:
+            merged = _cordon(subject, list(dict.fromkeys([*nodes, *taint.facts["nodes"]])))
+            parts = tuple(replace(part, lift=merged.lift) for part in (taint, cordon))
+            return [*(other for other in taints if other is not taint), replace(merged, merged_rules=parts)]
+    return [*taints, cordon]
 
-    toleration = Toleration(key=UNSCHEDULABLE, operator="Exists", effect="NoSchedule")
-    yield Reason(
+
+def _cordon(subject: Subject, nodes: list[str]) -> Reason:
+    # `Exists` would also lift the taints of this key that have a value.
+    toleration = Toleration(key=UNSCHEDULABLE, operator="Equal", effect="NoSchedule")
+    return Reason(
         kind="unschedulable",
         object=f"Node {listed(nodes)}",
         field="spec.unschedulable",
