@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from ..plan import MethodStats, Plan, Sense
-from ..plan_model import DocumentModel, PlanModel
+from ..plan import MethodStats, Plan, Proof, Sense
+from ..plan_model import DocumentModel, PlanModel, SparseModel
 
 
 class BoughtNodes(PlanModel):
@@ -32,17 +32,20 @@ class Purchase(PlanModel):
     scheduled: int
 
 
-class PurchaseTier(PlanModel):
+class PurchaseTier(SparseModel):
     """One tier of the purchase objective, most important first.
 
     `bound` holds given the values of the higher tiers, and is null if unknown. Prices are in currency units.
     """
+
+    omitted_if_none = ("proof",)
 
     name: str
     sense: Sense
     value: float
     bound: float | None
     proven: bool
+    proof: Proof | None = None
 
 
 class Heuristic(PlanModel):

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from ..plan import Plan, Sense
-from ..plan_model import DocumentModel, PlanModel
+from ..plan import Plan, Proof, Sense
+from ..plan_model import DocumentModel, PlanModel, SparseModel
 
 Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues", "lost", "removed"]
 """The effect of the changes on a pod.
@@ -24,12 +24,15 @@ Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues
 """
 
 
-class TierValue(PlanModel):
+class TierValue(SparseModel):
     """Both schedulers' values of one tier, with the bound on the optimum and whether it is proven."""
+
+    omitted_if_none = ("proof",)
 
     optimal: int
     bound: int | None
     proven: bool
+    proof: Proof | None = None
     greedy: int
 
 

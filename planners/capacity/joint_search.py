@@ -11,7 +11,7 @@ difference.
 
 from __future__ import annotations
 
-from abc import ABC, abstractmethod
+from abc import abstractmethod
 from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, Final, Protocol
@@ -20,7 +20,7 @@ from ...solver.bounds.bound import Source
 from ...solver.deadline import monotonic
 from ...solver.plans.outcome import Outcome
 from ...solver.search.scheduler import Method
-from ...solver.search.state import SearchState
+from ..packing.planner_state import PlannerState
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -54,7 +54,7 @@ class MasterProblem(Protocol):
 
 
 @dataclass(kw_only=True)
-class BuyingState(SearchState, ABC):
+class BuyingState(PlannerState):
     """The state of a search whose plans buy nodes.
 
     The inherited `incumbent` cannot hold a purchase, so a subclass keeps the best plan itself. The incumbent

@@ -287,7 +287,11 @@ def _tier_values(solved: Round) -> dict[str, TierValue]:
     greedy: Mapping[str, Tier] = {tier.name: tier for tier in solved.greedy.tiers}
     return {
         tier.name: TierValue(
-            optimal=tier.value, bound=tier.bound, proven=tier.proven, greedy=greedy[tier.name].value
+            optimal=tier.value,
+            bound=tier.bound,
+            proven=tier.proven,
+            proof=tier.proof,
+            greedy=greedy[tier.name].value,
         )
         for tier in solved.optimal.tiers
     }

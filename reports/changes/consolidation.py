@@ -10,7 +10,7 @@ from rich.text import Text
 from ...models.results.consolidation import Consolidation, ConsolidationPlan
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.text import count
+from ..terminal.text import count, proven_text
 from ..terminal.workloads import PodNames
 from .execution import execution_lines
 from .provision import format_amount, format_tier_value, proof_status
@@ -86,7 +86,7 @@ def _tiers(answer: Consolidation) -> list[RenderableType]:
             format_tier_value(tier, tier.value),
             "-" if tier.bound is None else format_tier_value(tier, tier.bound),
             format_tier_value(baseline, baseline.value),
-            "proven" if tier.proven else "",
+            proven_text(tier.proof) if tier.proven else "",
         )
         for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
     ]

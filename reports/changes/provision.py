@@ -14,7 +14,7 @@ from rich.text import Text
 from ...models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.text import count, listed
+from ..terminal.text import count, listed, proven_text
 from ..terminal.workloads import PodNames
 
 
@@ -126,7 +126,7 @@ def _tiers(answer: Provision) -> list[RenderableType]:
             tier.name,
             format_tier_value(tier, tier.value),
             "-" if tier.bound is None else format_tier_value(tier, tier.bound),
-            "proven" if tier.proven else "",
+            proven_text(tier.proof) if tier.proven else "",
         )
         for tier in answer.tiers
     ]

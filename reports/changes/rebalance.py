@@ -17,7 +17,7 @@ from ...models.plan import Tier
 from ...models.results.rebalance import FrontPoint, Protected, Rebalance, Rebalancing
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.text import count
+from ..terminal.text import count, proven_text
 from ..terminal.view import EVERYTHING, View
 from .execution import execution_lines
 
@@ -87,7 +87,7 @@ def _tiers(answer: Rebalance) -> list[RenderableType]:
             _format_tier_value(answer, tier, tier.value),
             "" if tier.bound is None else _format_tier_value(answer, tier, tier.bound),
             _format_tier_value(answer, baseline, baseline.value),
-            Text("proven", style="green") if tier.proven else "",
+            Text(proven_text(tier.proof), style="green") if tier.proven else "",
         )
         for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
         if tier.value or baseline.value or tier.bound or tier.sense == "max"
@@ -134,7 +134,9 @@ def _value_and_bound_cells(answer: Rebalance, point: FrontPoint, names: list[str
 
 
 def _proof_cell(point: FrontPoint) -> Text:
-    return Text("proven", style="green") if point.proven else Text("")
+    proofs = {tier.proof for tier in point.tiers}
+    weakest = next((proof for proof in ("solver only", "certified", "counted") if proof in proofs), None)
+    return Text(proven_text(weakest), style="green") if point.proven else Text("")
 
 
 def _moves(best: Rebalancing, view: View) -> list[RenderableType]:

@@ -216,9 +216,10 @@ def _tier_cells(value: TierValue | None) -> tuple[Text, Text, Text]:
     if value is None:
         return Text("-"), Text("-"), Text("-")
     bound = "" if value.bound is None else str(value.bound)
+    evidence = value.proof if value.proven else "open"
     return (
         Text(str(value.optimal)),
-        Text(bound) if value.proven else Text(f"{bound} (open)", style="yellow"),
+        Text(f"{bound} ({evidence})" if evidence else bound, style="" if value.proven else "yellow"),
         Text(str(value.greedy)),
     )
 

@@ -33,6 +33,7 @@ from ...disruption.rebalance.soft_constraints import with_soft_constraints
 from ...disruption.rebalance.value import freed_nodes
 from ..provision.owned import owned_nodes, remaining_offers
 from ..provision.trial import ProvisioningProblem
+from ..purchase_tiers import purchase_tiers
 from .round import ConsolidationRequest, PurchaseRound
 from .search import search
 
@@ -43,7 +44,7 @@ if TYPE_CHECKING:
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from ....solver.plans.objective import TierValue
+    from ....solver.bounds.bound import Bound
     from ..provision.trial import ApplyChanges
     from .state import PurchasePlan
 
@@ -100,9 +101,7 @@ def consolidate(
         purchase_round.problem, batched, prefer="none", deadline=polishing_deadline
     )
     best = replace(best, outcome=polished)
-    plan = _plan_document(
-        request, best, {name: search_state.bound(name) for name in search_state.names}, watch
-    )
+    plan = _plan_document(request, best, search_state.bounds(), watch)
     placed = {binding.pod for binding in plan.bindings}
     cluster = move_round.cluster
     input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
@@ -172,7 +171,7 @@ def build_request(
 def _plan_document(
     request: ConsolidationRequest,
     plan: PurchasePlan,
-    bounds: Mapping[str, int] | None,
+    bounds: Mapping[str, Bound] | None,
     listener: ProgressListener,
 ) -> ConsolidationPlan:
     """Replay a plan and build its document. `bounds` is by tier name, and None for the baseline."""
@@ -212,7 +211,7 @@ def _plan_document(
             if is_removed[n]
         ),
         price=next(tier.value for tier in plan.tiers if tier.name == tiers.PRICE) / PRICE_SCALE,
-        tiers=tuple(_tier(tier, (bounds or {}).get(tier.name)) for tier in plan.tiers),
+        tiers=tuple(purchase_tiers(plan.tiers, bounds)),
         moves=reported.moves,
         bindings=reported.bindings,
         steps=reported.steps,
@@ -247,17 +246,6 @@ def _new_pods_by_node(before: State, end: State) -> dict[int, list[int]]:
         if new >= 0 and new != old:
             pods_by_node.setdefault(new, []).append(i)
     return pods_by_node
-
-
-def _tier(tier: TierValue, bound: int | None) -> PurchaseTier:
-    unit = PRICE_SCALE if tier.name == tiers.PRICE else 1
-    return PurchaseTier(
-        name=tier.name,
-        sense=tier.sense,
-        value=tier.value / unit,
-        bound=None if bound is None else bound / unit,
-        proven=bound == tier.value,
-    )
 
 
 def _changes(

@@ -22,12 +22,13 @@ from ....models.errors import is_interrupt
 from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline, monotonic
 from ....solver.search.params import DEFAULT
-from ....solver.search.scheduler import Method, schedule
+from ....solver.search.scheduler import Method
 from ...disruption.rebalance.relaxation import MoveRelaxation
 from ..joint_search import JointModel
 from ..provision.estimate import Estimator
 from ..provision.order import PurchaseLimits
 from ..provision.sample import sample_offers
+from ..second_opinion import schedule_and_challenge
 from .one_by_one import one_by_one
 from .provisioned import Provisioning
 from .round import PurchaseRound
@@ -96,7 +97,7 @@ def search(
         plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
     try:
-        schedule(
+        schedule_and_challenge(
             state, methods(state, list(dict.fromkeys([autoscaler_purchase, baseline.purchase_round.counts])))
         )
     except BaseException as error:

@@ -96,6 +96,10 @@ class ConsolidationState(BuyingState):
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
+    def counted_bound(self, name: str) -> int:
+        """Return all pending pods for a placement tier, and 0 for a cost."""
+        return self.request.provisioning.counted_bound(name)
+
     def trivial_bound(self, name: str) -> int:
         """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
         provisioning = self.request.provisioning

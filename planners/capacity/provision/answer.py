@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....models import tiers
 from ....models.inputs.purchases import PRICE_SCALE
 from ....models.progress import ignore_progress
 from ....models.results.provision import (
@@ -16,26 +15,24 @@ from ....models.results.provision import (
     Heuristic,
     Provision,
     Purchase,
-    PurchaseTier,
     UnsteeredPurchase,
 )
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...assumptions import assumption_about, purchase_assumptions
-from .master import PRICE
+from ..purchase_tiers import purchase_tiers
 from .owned import owned_nodes, remaining_offers
 from .search import search
 from .trial import ProvisioningProblem
 from .unhelped import offer_rejections
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
-    from .search import PurchaseResult
     from .trial import ApplyChanges, PurchaseEvaluation
 
 
@@ -90,7 +87,7 @@ def provision(
         Heuristic(expander=name, purchase=_purchase(provisioning, trial))
         for name, trial in result.autoscaler_purchases.items()
     )
-    reported = tuple(_tiers(provisioning, result))
+    reported = tuple(purchase_tiers(provisioning.tier_values(best), result.bounds))
     # The prices of the autoscaler's purchases that place as many pods as the best.
     as_good = [
         trial.price
@@ -160,26 +157,3 @@ def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> P
         nodes=sum(trial.counts),
         scheduled=sum(trial.placed_by_level),
     )
-
-
-def _tiers(provisioning: ProvisioningProblem, result: PurchaseResult) -> Iterator[PurchaseTier]:
-    """Yield the tiers for the document. Prices are converted from millionths."""
-    best = result.best
-    values = [
-        *(
-            (tiers.scheduled(level), n)
-            for level, n in zip(provisioning.levels, best.placed_by_level, strict=True)
-        ),
-        (PRICE, best.price),
-        ("nodes", sum(best.counts)),
-    ]
-    for name, value in values:
-        bound = result.bounds.get(name)
-        is_price = name == PRICE
-        yield PurchaseTier(
-            name=name,
-            sense="max" if name.startswith("scheduled") else "min",
-            value=value / PRICE_SCALE if is_price else value,
-            bound=bound / PRICE_SCALE if is_price and bound is not None else bound,
-            proven=bound == value,
-        )

@@ -16,15 +16,15 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
-from ....models import tiers
 from ....models.errors import is_interrupt
+from ....solver.bounds.bound import Bound, Source
 from ....solver.deadline import Deadline, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.params import DEFAULT
-from ....solver.search.scheduler import schedule
 from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import JointModel
+from ..second_opinion import schedule_and_challenge
 from .estimate import EXPANDERS, Estimator
 from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
@@ -75,7 +75,7 @@ class PurchaseResult:
     """
 
     best: PurchaseEvaluation
-    bounds: dict[str, int] = field(default_factory=dict)
+    bounds: dict[str, Bound] = field(default_factory=dict)
     autoscaler_purchases: dict[Expander, PurchaseEvaluation] = field(default_factory=dict)
     unsteered: PurchaseEvaluation | None = None
     methods: tuple[MethodStats, ...] = ()
@@ -109,8 +109,11 @@ def search(
     limits = PurchaseLimits(provisioning.catalogue, budget)
     if not provisioning.pending or not provisioning.catalogue.offers:
         best = provisioning.evaluate(limits.minimum, max(deadline.remaining, 1e-6))
-        names = [*map(tiers.scheduled, provisioning.levels), PRICE, NEW_NODES_TIER]
-        bounds = dict(zip(names, (*best.placed_by_level, best.price, sum(best.counts)), strict=True))
+        values, bounds = provisioning.tier_values(best), {}
+        for k, tier in enumerate(values):
+            is_counted = tier.value == provisioning.counted_bound(tier.name)
+            source = Source.COUNTING if is_counted else Source.PURCHASE_MASTER
+            bounds[tier.name] = Bound(tier.name, tier.value, source, tuple(t.cost for t in values[:k]))
         return PurchaseResult(best, bounds if best.proven else {})
     begin("one node of each group")
     supply = Supply(provisioning, sample_offers(provisioning), limits)
@@ -154,13 +157,13 @@ def search(
         # plan. The stored evaluation has the best plan found for the same purchase, which may be better.
         state.keep_unless_worse(provisioning.evaluations[unsteered.counts])
         unsteered = None
-    bounds = {name: state.bound(name) for name in state.names}
     # Spending the lower bound of the price takes at least this many of the most expensive nodes.
     if highest_price := max(offer.price for offer in provisioning.catalogue.offers):
-        nodes_for_price = -(-bounds[PRICE] // highest_price)  # rounded up
-        bounds[NEW_NODES_TIER] = max(bounds[NEW_NODES_TIER], nodes_for_price)
+        price = state.bounds()[PRICE]
+        nodes_for_price = -(-price.value // highest_price)  # rounded up
+        state.incumbent.add_bound(Bound(NEW_NODES_TIER, nodes_for_price, price.source, price.given))
     return PurchaseResult(
-        state.best, bounds, autoscaler_purchases, unsteered, state.statistics(), state.interrupted
+        state.best, state.bounds(), autoscaler_purchases, unsteered, state.statistics(), state.interrupted
     )
 
 
@@ -215,7 +218,7 @@ def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
     """Run the methods. Then, even after the deadline, buy nodes for pending pods that some offer accepts."""
     starts = [autoscaler_packing]
     try:
-        schedule(state, methods(state, starts))
+        schedule_and_challenge(state, methods(state, starts))
     except KeyboardInterrupt:
         state.interrupted = True
     # `AggregateBounds` pushes onto `starts`, and `PurchaseLocalSearch` pops each packing that it tries. The

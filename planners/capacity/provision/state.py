@@ -19,12 +19,11 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....models import tiers
 from ....solver.deadline import monotonic, uninterrupted
 from ....solver.kernel import search as search_kernel
-from ....solver.plans.objective import ObjectiveVector, TierValue
+from ....solver.plans.objective import ObjectiveVector
 from ...packing.exclusion import pod_limits
-from ...packing.priced_model import NEW_NODES_TIER, has_array_model
+from ...packing.priced_model import has_array_model
 from ..joint_search import BuyingState
 from .covering import Covering
 from .daemon_nodes import nodes_for_daemons
@@ -86,13 +85,11 @@ class PurchaseState(BuyingState):
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
-        best = self.best
-        placed = (
-            TierValue(name, "max", n)
-            for name, n in zip(self.supply.level_tiers, best.placed_by_level, strict=True)
-        )
-        costs = TierValue(tiers.PRICE, "min", best.price), TierValue(NEW_NODES_TIER, "min", sum(best.counts))
-        return ObjectiveVector((*placed, *costs), {}, within_limits=True)
+        return ObjectiveVector(self.supply.provisioning.tier_values(self.best), {}, within_limits=True)
+
+    def counted_bound(self, name: str) -> int:
+        """Return all pending pods for a placement tier, and 0 for a cost."""
+        return self.supply.provisioning.counted_bound(name)
 
     def trivial_bound(self, name: str) -> int:
         """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""

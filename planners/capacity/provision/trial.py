@@ -24,7 +24,9 @@ from ....models.progress import ignore_progress
 from ....solver.api import solve_both, solve_greedy_round
 from ....solver.ordering.decoding import apply_and_fill, salvage
 from ....solver.ordering.deferring import apply_with_retries
+from ....solver.plans.objective import TierValue
 from ...comparison.what_if import with_daemons_and_budgets
+from ...packing.priced_model import NEW_NODES_TIER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -188,6 +190,19 @@ class ProvisioningProblem:
     def max_placed(self) -> Counts:
         """An upper bound on the placed pods of each level."""
         return self._by_level(self.pending)
+
+    def counted_bound(self, name: str) -> int:
+        """Return all pending pods for a placement tier, and 0 for a cost."""
+        return sum(n for level, n in Counter(self.pending.values()).items() if tiers.scheduled(level) == name)
+
+    def tier_values(self, evaluation: PurchaseEvaluation) -> tuple[TierValue, ...]:
+        """Return the tiers of a purchase."""
+        placed = zip(self.levels, evaluation.placed_by_level, strict=True)
+        return (
+            *(TierValue(tiers.scheduled(level), "max", n) for level, n in placed),
+            TierValue(tiers.PRICE, "min", evaluation.price),
+            TierValue(NEW_NODES_TIER, "min", sum(evaluation.counts)),
+        )
 
     def set_placeable_pods(self, pods: Iterable[str]) -> None:
         """Lower `max_placed` to these pods, because no node and no offer can take the others."""

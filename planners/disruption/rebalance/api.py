@@ -17,13 +17,14 @@ from ....models.plan import Stats, Tier
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Protected, Rebalance, Unmovable
 from ....solver.backends.interrupts import run_to_the_end
+from ....solver.bounds.bound import Bound, tiers_of
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
 from ..moves.assumptions import move_assumptions
 from .decoding import in_batches, outcome_of
-from .document import replay_to_document, tiers_of
+from .document import replay_to_document
 from .front import search_frontier
 from .operator_conditions import operator_conditions
 from .round import MoveRequest, MoveRound, move_round
@@ -68,7 +69,7 @@ class _Findings(NamedTuple):
     state: MoveState
     best: Outcome
     value: ObjectiveVector
-    bounds: Mapping[str, int | None]
+    bounds: Mapping[str, Bound]
     frontier: tuple[FrontPoint, ...] | None
     interrupted: bool
 
@@ -156,7 +157,7 @@ def _search(
             raise
         state.interrupted = True
     best, value = state.incumbent.best, state.incumbent.valuation
-    bounds = {tier.name: state.bound(tier.name) for tier in value.tiers}
+    bounds = state.bounds()
     points: tuple[FrontPoint, ...] | None
     if frontier_deadline is None:
         points = None

@@ -13,10 +13,7 @@ from .decoding import batches
 from .value import freed_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from ....models.progress import ProgressListener
-    from ....solver.plans.objective import ObjectiveVector
     from ....solver.plans.outcome import Outcome
     from .round import MoveRound
 
@@ -58,14 +55,3 @@ def replay_to_document(
         steps=steps,
         batches=batches(outcome.moves),
     )
-
-
-def tiers_of(value: ObjectiveVector, bounds: Mapping[str, int | None] | None = None) -> tuple[Tier, ...]:
-    """Return the tiers for a document. Without `bounds`, none has a bound or is proven."""
-    reported = []
-    for tier in value.tiers:
-        bound = None if bounds is None else bounds.get(tier.name)
-        reported.append(
-            Tier(name=tier.name, sense=tier.sense, value=tier.value, bound=bound, proven=bound == tier.value)
-        )
-    return tuple(reported)

@@ -19,9 +19,9 @@ from ....models import tiers
 from ....models.errors import is_interrupt
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint
+from ....solver.bounds.bound import Bound, Source, tiers_of
 from ....solver.deadline import Deadline
 from .decoding import outcome_of
-from .document import tiers_of
 from .search import MoveSearch
 from .starts import empty_nodes_greedily
 from .value import value_of
@@ -149,13 +149,11 @@ def _aggregate_point(
     _, value, plan = min(candidates, key=lambda item: item[0])
     first_tier = value.tiers[0].name
     optimum = relaxation.solve(first_tier, move_limit, full_search.state.options, Deadline.after(seconds / 2))
-    known_bounds = [
-        bound
-        for bound in (optimum.bound, full_search.state.incumbent.bound(first_tier, ()))
-        if bound is not None
-    ]
+    known_bounds = [full_search.state.bounds()[first_tier]]
+    if optimum.bound is not None:
+        known_bounds.append(Bound(first_tier, optimum.bound, Source.AGGREGATE_RELAXATION))
     tightest_of = min if value.tiers[0].sense == "max" else max
-    bounds = {first_tier: tightest_of(known_bounds)} if known_bounds else {}
+    bounds = {first_tier: tightest_of(known_bounds, key=lambda bound: bound.value)}
     return _front_point(value, bounds, max_moves, len(plan.victims)), plan
 
 
@@ -179,12 +177,12 @@ def longest_prefix(problem: Problem, outcome: Outcome, max_moves: int) -> Sequen
 
 def _point(search: MoveSearch, max_moves: int) -> FrontPoint:
     incumbent = search.state.incumbent
-    bounds = {t.name: incumbent.bound(t.name) for t in incumbent.valuation.tiers}
+    bounds = search.state.bounds()
     return _front_point(incumbent.valuation, bounds, max_moves, len(incumbent.best.victims))
 
 
 def _front_point(
-    value: ObjectiveVector, bounds: Mapping[str, int | None], max_moves: int, moves: int
+    value: ObjectiveVector, bounds: Mapping[str, Bound], max_moves: int, moves: int
 ) -> FrontPoint:
     """Return a point with the tiers of the gain."""
     reported = tiers_of(value, bounds)
@@ -195,16 +193,11 @@ def _front_point(
 def _tightened(points: list[FrontPoint]) -> list[FrontPoint]:
     """Tighten each point's bound on its first tier: a bound for more moves also holds for fewer."""
     tightened: list[FrontPoint] = []
-    bound: int | None = None
     for point in reversed(points):
         first, *others = point.tiers
-        if bound is not None and first.bound is not None:
-            tightest_bound = min(first.bound, bound) if first.sense == "max" else max(first.bound, bound)
-            first = first.model_copy(
-                update={"bound": tightest_bound, "proven": tightest_bound == first.value}
-            )
-        elif bound is not None:
-            first = first.model_copy(update={"bound": bound, "proven": bound == first.value})
-        bound = first.bound
+        known = tightened[-1].tiers[0] if tightened else first
+        sign = -1 if first.sense == "max" else 1
+        if known.bound is not None and (first.bound is None or sign * known.bound > sign * first.bound):
+            first = known.model_copy(update={"value": first.value, "proven": known.bound == first.value})
         tightened.append(point.model_copy(update={"tiers": (first, *others)}))
     return tightened[::-1]

@@ -21,7 +21,8 @@ from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import containing_errors
 from ....solver.plans.objective import end_state
-from ....solver.search.state import Decoded, SearchState
+from ....solver.search.state import Decoded
+from ...packing.planner_state import PlannerState
 from .assignment import match_evictions_to_bindings
 from .decoding import decode, outcome_of, replay_error
 from .order import greedy_order
@@ -41,7 +42,7 @@ if TYPE_CHECKING:
 
 
 @dataclass
-class MoveState(SearchState):
+class MoveState(PlannerState):
     """The state of the search of one problem with moves."""
 
     @cached_property
@@ -70,18 +71,20 @@ class MoveState(SearchState):
     def trivial_bound(self, name: str) -> int:
         """Return the end of a tier's range, which bounds every plan."""
         if self._model is None:
-            return self._bound_without_model(name)
+            assert self.problem.mobility is not None
+            kept = int(self.problem.mobility.cannot_be_freed.sum()) if name == tiers.FREE_NODES else 0
+            return self.counted_bound(name) - kept
         goal = self.model.goals.get(name)
         if goal is None:  # no movable or pending pods
             return self.value(name)
         return goal.high if goal.sense == "max" else goal.low
 
-    def _bound_without_model(self, name: str) -> int:
-        """Return a trivial bound: all pending pods, all nodes without an unmovable pod, or zero cost."""
+    def counted_bound(self, name: str) -> int:
+        """Return all pending pods, all nodes, or zero cost."""
         cluster, mobility = self.problem.cluster, self.problem.mobility
         assert mobility is not None
         if name == tiers.FREE_NODES:
-            return int((~mobility.cannot_be_freed).sum())
+            return cluster.n_nodes
         levels = pending_by_priority(cluster, mobility).items()
         max_placed = {tiers.scheduled(level): number for level, number in levels}
         return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)

@@ -207,7 +207,7 @@ def assert_matches_exhaustive_search(seed):
         return
     answer, problem = run_search(round_)
     assert answer.best.objective == best
-    assert list(answer.bounds.values()) == [
+    assert [bound.value for bound in answer.bounds.values()] == [
         *answer.best.placed_by_level,
         answer.best.price,
         sum(answer.best.counts),
@@ -271,7 +271,7 @@ def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypa
         return
     answer, problem = run_search(round_)
     assert answer.best.objective >= best
-    assert bounds_admit(answer.bounds, problem, best)
+    assert bounds_admit({name: bound.value for name, bound in answer.bounds.items()}, problem, best)
     assert all(trial.objective >= answer.best.objective for trial in answer.autoscaler_purchases.values())
     assert PurchaseLimits(problem.catalogue, round_.budget).permit(answer.best.counts)
     replay(build_cluster(problem.expanded(answer.best.counts).snapshot), answer.best.plan)
