@@ -5,7 +5,9 @@ A *tier* is one level of the lexicographic objective. A certificate lists multip
 their weighted sum gives the bound.
 """
 
-from typing import Final
+from typing import Any, Final, Literal
+
+from pydantic import NonNegativeInt
 
 from .plan_model import PlanModel
 
@@ -24,6 +26,9 @@ NODE_RELAXATION: Final = 4
 POOLS_WITH_GROUPS: Final = 5
 """Version 2 with quotas, trees of groups, their domains, and groups that are evicted whole."""
 
+NODE_CHOICE: Final = 6
+"""The relaxation of the planners: which nodes are used or bought, and which pods move."""
+
 VERIFIABLE_RELAXATIONS: Final = (
     1,
     POOL_RELAXATION_VERSION,
@@ -31,7 +36,7 @@ VERIFIABLE_RELAXATIONS: Final = (
     NODE_RELAXATION,
     POOLS_WITH_GROUPS,
 )
-"""The versions that `check` can rebuild. In version 1, every victim needs a preemptor of higher priority."""
+"""The versions of a round's plan. In version 1, every victim needs a preemptor of higher priority."""
 
 
 class Case(PlanModel):
@@ -47,3 +52,29 @@ class Certificate(PlanModel):
     tier: str
     relaxation: int = POOL_RELAXATION_VERSION
     cases: tuple[Case, ...]
+
+
+class NodeLimit(PlanModel):
+    """The weighted number of nodes in use is at most `maximum`. A minimum is negated."""
+
+    weights: dict[str, int]
+    maximum: int
+
+
+class Premises(PlanModel):
+    """The parts of a planner's request that its certificates assume, and that the input lacks.
+
+    `pending` says which pending pods are placed. `unmovable` is null if no pod moves. The `kept` nodes cannot
+    be freed. `offers` is a `what-if` file that adds one node of each offer, and `stock` has the most copies
+    of each such node. `prices` are integers, by node. `digest` identifies the resulting rows.
+    """
+
+    pending: Literal["none", "without daemons", "all"]
+    unmovable: tuple[str, ...] | None = None
+    kept: tuple[str, ...] = ()
+    max_moves: NonNegativeInt | None = None
+    offers: dict[str, Any] | None = None
+    stock: dict[str, NonNegativeInt | None] = {}
+    prices: dict[str, NonNegativeInt] = {}
+    limits: tuple[NodeLimit, ...] = ()
+    digest: str = ""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
+from ..certificate import Certificate, Premises
 from ..moves import Move, MoveStep
 from ..plan import Binding, MethodStats
 from ..plan_model import PlanModel
@@ -64,3 +65,7 @@ class Consolidation(MoveAnswer):
     assumptions: tuple[str, ...] = ()
     interrupted: bool = False
     seconds: float
+    certificates: tuple[Certificate, ...] = ()
+    premises: Premises | None = None
+
+    omitted_if_empty = ("execution", "certificates", "premises")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import ClassVar
+
 from ..node_precondition import NodePrecondition
 from ..plan_model import DocumentModel, PlanModel
 
@@ -118,4 +120,4 @@ class MoveAnswer(DocumentModel):
 
     execution: Execution | None = None
 
-    omitted_if_empty = ("execution",)
+    omitted_if_empty: ClassVar[tuple[str, ...]] = ("execution",)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
+from ..certificate import Certificate, Premises
 from ..plan import MethodStats, Plan, Proof, Sense
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
@@ -101,3 +102,7 @@ class Provision(DocumentModel):
     assumptions: tuple[str, ...] = ()
     interrupted: bool = False
     seconds: float
+    certificates: tuple[Certificate, ...] = ()
+    premises: Premises | None = None
+
+    omitted_if_empty = ("certificates", "premises")

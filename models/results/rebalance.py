@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
+from ..certificate import Certificate, Premises
 from ..moves import Move, MoveStep
 from ..plan import Binding, Stats, Tier
 from ..plan_model import PlanModel
@@ -87,3 +88,7 @@ class Rebalance(MoveAnswer):
     front: tuple[FrontPoint, ...] | None
     assumptions: tuple[str, ...] = ()
     stats: Stats
+    certificates: tuple[Certificate, ...] = ()
+    premises: Premises | None = None
+
+    omitted_if_empty = ("execution", "certificates", "premises")

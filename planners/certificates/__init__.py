@@ -2,5 +2,5 @@
 
 A certificate gives a multiplier for each of some named *rows*: linear inequalities that every valid plan
 satisfies. The verifier builds the rows from the input without using the encoders. This package has the
-versions that pool nodes and branch: 1, 2 and 5. `framework.certificates` has those with a knapsack per node.
+versions that pool nodes and branch: 1, 2, 5 and 6. `framework.certificates` has those with knapsacks.
 """

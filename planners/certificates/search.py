@@ -26,7 +26,7 @@ from ...models.certificate import POOLS_WITH_GROUPS, Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
 from .program import Row
 from .rounding import SCALE, Rounding, size_multiples, victims_in
-from .verifier import Verifier
+from .verifier import CaseVerifier, Verifier
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -77,21 +77,22 @@ def certificates_of(
     for tier in plan.tiers:
         if tier in tiers:
             tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
-            if cases := _BranchAndCut(verifier, tier, tier_deadline).prove(given=()):
+            target = signed_cost(tier, tier.bound or 0)
+            if cases := _BranchAndCut(verifier, tier.name, target, tier_deadline).prove(given=()):
                 yield Certificate(tier=tier.name, relaxation=POOLS_WITH_GROUPS, cases=tuple(cases))
         # The bounds of later tiers hold only for plans that are as good in this one, certified or not.
         verifier.assume_tier_value(tier)
 
 
-class _BranchAndCut:
-    """The search for the cases that prove one tier's bound."""
+class BranchAndBound:
+    """The search for the cases that prove that a tier's cost is at least `target`."""
 
-    def __init__(self, verifier: Verifier, tier: Tier, deadline: Deadline) -> None:
+    def __init__(self, verifier: CaseVerifier, tier: str, target: int, deadline: Deadline) -> None:
         self._verifier = verifier
         self._model = verifier.model
         self._deadline = deadline
-        self._tier = tier.name
-        self._target = signed_cost(tier, tier.bound or 0)
+        self._tier = tier
+        self._target = target
         self._rows = dict(self._model.rows)
         self._n_cases = 1
 
@@ -155,23 +156,15 @@ class _BranchAndCut:
         return solution.values, {name: -dual for name, dual in duals if -dual > _MIN_MULTIPLIER}
 
     def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
-        """Yield the most violated rounding rows of each pool and priority."""
-        model = self._model
-        for pool in np.unique(model.pools).tolist():
-            priorities = sorted({model.cluster.pods[v].priority for v in victims_in(model, pool)})
-            for priority in priorities[:_MAX_PRIORITIES] or [0]:  # without victims, any priority will do
-                if self._deadline.expired:
-                    return
-                rounding = self._verifier.rounding(pool, priority)
-                for cut in _most_violated_cuts(rounding, values):
-                    yield rounding.name(cut.size, cut.slope), rounding.row(cut.size, cut.slope)
+        """Yield further rows that the LP's solution violates; by default none."""
+        yield from ()
 
     def _branch(self, values: Floats) -> tuple[str, int] | None:
         """Choose a sum of variables to branch on; return its name and its value rounded down.
 
         Only sums with a fractional value qualify, and the result is None if there is none. Whether a gang
-        starts is decided first, then the sums of whole blocks, then single variables. Among equals, the
-        fractional part closest to 1/2 wins.
+        starts or a node is used is decided first, then the sums of whole blocks, then single variables. Among
+        equals, the fractional part closest to 1/2 wins.
         """
         value_of = values.tolist()
         totals = {
@@ -181,12 +174,30 @@ class _BranchAndCut:
         fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
 
         def branching_order(name: str) -> tuple[int, bool, float]:
-            is_gang_start = name.startswith("starts")  # `starts[GROUP]`
+            is_decisive = name.startswith(("starts", "used"))
             is_single_variable = "#" in name  # `BLOCK#k`
-            return 0 if is_gang_start else 1, is_single_variable, abs(totals[name] % 1 - 0.5)
+            return 0 if is_decisive else 1, is_single_variable, abs(totals[name] % 1 - 0.5)
 
         name = min(fractional, key=branching_order, default=None)
         return None if name is None else (name, math.floor(totals[name]))
+
+
+class _BranchAndCut(BranchAndBound):
+    """The same search, with the cuts of `rounding`."""
+
+    _verifier: Verifier
+
+    def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
+        """Yield the most violated rounding rows of each pool and priority."""
+        model = self._verifier.model
+        for pool in np.unique(model.pools).tolist():
+            priorities = sorted({model.cluster.pods[v].priority for v in victims_in(model, pool)})
+            for priority in priorities[:_MAX_PRIORITIES] or [0]:  # without victims, any priority will do
+                if self._deadline.expired:
+                    return
+                rounding = self._verifier.rounding(pool, priority)
+                for cut in _most_violated_cuts(rounding, values):
+                    yield rounding.name(cut.size, cut.slope), rounding.row(cut.size, cut.slope)
 
 
 def _most_violated_cuts(rounding: Rounding, values: Floats) -> list[_Cut]:

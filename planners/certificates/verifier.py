@@ -20,7 +20,7 @@ import numpy as np
 from ...framework.certificates.claims import InvalidCertificate, certifiable, signed_cost
 from ...models.certificate import POOL_RELAXATION_VERSION
 from .group_rows import add_group_rows, add_quota_rows
-from .program import Row
+from .program import Program, Row
 from .relaxation import Relaxation
 from .rounding import Rounding
 from .topology_rows import add_topology_rows
@@ -39,35 +39,16 @@ _ROUNDING: Final = re.compile(
 )
 
 
-class Verifier:
-    """Verifies the certificates of one round.
+class CaseVerifier:
+    """Computes the bounds that cases prove on any program."""
 
-    Go through the plan's tiers in order: call `verify` if a tier has a certificate, then
-    `assume_tier_value`.
-    """
+    model: Program
 
-    def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
-        self.model = Relaxation(cluster, version)
-        add_topology_rows(self.model)
-        if self.model.follows_groups:
-            add_group_rows(self.model)
-            add_quota_rows(self.model)
-        self.rounding = cache(partial(Rounding, self.model))
-
-    def assume_tier_value(self, tier: Tier) -> None:
-        """Consider only plans that are at least as good in this tier from now on."""
-        self.model.limit_cost(tier.name, signed_cost(tier, tier.value))
-        self.rounding.cache_clear()
-
-    def verify(self, tier: Tier, certificate: Certificate) -> None:
-        """Raise InvalidCertificate unless a certificate proves the tier's bound."""
-        if tier.bound is None or not certifiable(self.model.cluster, tier):
-            raise InvalidCertificate("the tier has no bound that a certificate can prove")
+    def proven_cost(self, tier: str, certificate: Certificate) -> int:
+        """Return the lower bound on a tier's cost that a certificate proves, or raise InvalidCertificate."""
         if not _exhaustive(certificate.cases):
             raise InvalidCertificate("its cases do not cover every plan")
-        lower_bound = min(self.lower_bound(tier.name, case) for case in certificate.cases)
-        if lower_bound < signed_cost(tier, tier.bound):
-            raise InvalidCertificate(f"it proves only {signed_cost(tier, lower_bound)}")
+        return min(self.lower_bound(tier, case) for case in certificate.cases)
 
     def lower_bound(self, tier: str, case: Case) -> int:
         """Return the lower bound on a tier's cost that a case's multipliers prove."""
@@ -87,12 +68,48 @@ class Verifier:
             if match[2] == "<=":
                 return Row(dict.fromkeys(variables, 1), threshold)
             return Row(dict.fromkeys(variables, -1), -threshold - 1)
+        raise InvalidCertificate(f"the input has no row {name}")
+
+
+class Verifier(CaseVerifier):
+    """Verifies the certificates of one round.
+
+    Go through the plan's tiers in order: call `verify` if a tier has a certificate, then
+    `assume_tier_value`.
+    """
+
+    model: Relaxation
+
+    def __init__(self, cluster: Cluster, version: int = POOL_RELAXATION_VERSION) -> None:
+        self.model = Relaxation(cluster, version)
+        add_topology_rows(self.model)
+        if self.model.follows_groups:
+            add_group_rows(self.model)
+            add_quota_rows(self.model)
+        self.rounding = cache(partial(Rounding, self.model))
+
+    def assume_tier_value(self, tier: Tier) -> None:
+        """Consider only plans that are at least as good in this tier from now on."""
+        self.model.limit_cost(tier.name, signed_cost(tier, tier.value))
+        self.rounding.cache_clear()
+
+    def verify(self, tier: Tier, certificate: Certificate) -> None:
+        """Raise InvalidCertificate unless a certificate proves the tier's bound."""
+        if tier.bound is None or not certifiable(self.model.cluster, tier):
+            raise InvalidCertificate("the tier has no bound that a certificate can prove")
+        lower_bound = self.proven_cost(tier.name, certificate)
+        if lower_bound < signed_cost(tier, tier.bound):
+            raise InvalidCertificate(f"it proves only {signed_cost(tier, lower_bound)}")
+
+    def row(self, name: str, given: Sequence[str]) -> Row:
+        """Return a cut, a row of the relaxation, or one of the `given` conditions."""
+        model = self.model
         if (match := _ROUNDING.fullmatch(name)) and int(match[1]) in model.pools:
             pool, priority, slope = int(match[1]), int(match[2]), int(match[3])
             size = np.array([int(amount) for amount in match[4].split(":")], dtype=np.int64)
             if len(size) == len(model.dimensions) and size.any():
                 return self.rounding(pool, priority).row(size, slope)
-        raise InvalidCertificate(f"the input has no row {name}")
+        return super().row(name, given)
 
 
 def _exhaustive(cases: Sequence[Case]) -> bool:

@@ -15,9 +15,12 @@ from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.plan import Comparison, Limits, Plan
+from ...models.results.provision import Provision
+from ..certificates.node_choice.round import with_new_nodes
 from .answers import Finding, check_answer
 from .move_answers import move_answer
 from .moves import check_moves
+from .planner_bounds import check_bounds
 from .plans import check_plan
 
 if TYPE_CHECKING:
@@ -27,14 +30,11 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-_SUPPORTED: Final = (
-    "`kubestow solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision --consolidate`"
-)
+_SUPPORTED: Final = "`kubestow solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision`"
 
 _UNSUPPORTED: Final = {
     "suggest": {"answers", "othersMayWait"},
     "fit": {"podsPerCopy", "tried"},
-    "provision": {"purchase", "heuristics"},
     "what-if": {"before", "scenarios"},
     "explain": {"causes", "message", "queue"},
 }
@@ -67,6 +67,8 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
     try:
         if answer := move_answer(document):
             return check_moves(snapshot, answer)
+        if {"purchase", "heuristics"} <= document.keys():
+            return _check_provision(snapshot, Provision.model_validate(document))
         if "optimal" in document:
             comparison = Comparison.model_validate(document)
             return check_comparison(_with_plan_settings(snapshot, comparison.optimal), comparison)
@@ -76,6 +78,19 @@ def check_document(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Find
         first_error = error.errors()[0]
         field = ".".join(map(str, first_error["loc"]))
         raise KubestowError(f"not valid output of {_SUPPORTED}: {field}: {first_error['msg']}") from None
+
+
+def _check_provision(snapshot: Snapshot, answer: Provision) -> list[Finding]:
+    """Check the round after a purchase, adding its nodes unless they exist, and the purchase's bounds."""
+    bought = {name for group in answer.purchase.bought for name in group.nodes}
+    is_bought = bought <= {node.name for node in snapshot.nodes}
+    expanded = snapshot if is_bought else with_new_nodes(snapshot, answer.changes)
+    of_round = check_plan(_with_plan_settings(expanded, answer.plan), answer.plan)
+    return [
+        *(each._replace(claim=f"after the purchase: {each.claim}") for each in of_round),
+        *check_bounds(snapshot, answer),
+        Finding("fields other than the plan: prices, tier values, heuristics", None, "not examined"),
+    ]
 
 
 def _with_answer_limits(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:

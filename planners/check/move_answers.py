@@ -11,14 +11,13 @@ from typing import TYPE_CHECKING, Any
 from ...framework.build import build_cluster
 from ...framework.planning.moves.moving import move_cluster_from
 from ...instances.what_if.apply import apply_changes
-from ...instances.what_if.file import read_changes
 from ...models.eviction_limits import EvictionLimits
-from ...models.inputs.changes import ChangeSet, CordonNode, RemoveNode
+from ...models.inputs.changes import ChangeSet, CordonNode
 from ...models.moves import MoveOptions
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.rebalance import Rebalance
-from ...simulation.node_pods import NewNodePodFactory
+from ..certificates.node_choice.round import with_new_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -53,17 +52,7 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
     new_nodes = {name for group in answer.optimal.bought for name in group.nodes}
     if answer.changes is None or new_nodes <= {node.name for node in snapshot.nodes}:
         return snapshot
-    changes = read_changes("changes", answer.changes)
-    additions = tuple(change for change in changes.changes if not isinstance(change, RemoveNode))
-    changed = apply_changes(snapshot, replace(changes, changes=additions))
-    after = changed.snapshot
-    factory = NewNodePodFactory(snapshot, after)
-    pods = list(after.pods)
-    for node in after.nodes:
-        if node.name in changed.new_nodes:
-            similar_nodes = changed.peers.get(node.name, ())  # they show which pods such a node runs
-            pods += factory.of(node, similar_nodes)
-    return replace(after, pods=tuple(pods))
+    return with_new_nodes(snapshot, answer.changes)
 
 
 def move_cluster_for_steps(

@@ -22,6 +22,7 @@ from ..disruption.moves.replay import replay as replay_moves
 from ..disruption.moves.task import DrainOptions, task_of
 from .answers import Finding
 from .move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
+from .planner_bounds import check_bounds
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -55,6 +56,7 @@ def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -
         return [Finding(_EVERY_STEP, False, str(error))]
     return [
         Finding(_EVERY_STEP, True, f"{len(steps)} steps replayed"),
+        *check_bounds(snapshot, answer),
         Finding("fields other than the steps: prices, tiers, moves, baseline", None, "not examined"),
     ]
 
@@ -168,6 +170,7 @@ def check_rebalance(snapshot: Snapshot, document: Rebalance) -> list[Finding]:
     findings = [
         *_check_rebalance_plan(snapshot, document, document.optimal, name="the optimum"),
         *_check_rebalance_plan(snapshot, document, document.heuristic, name=baseline_name),
+        *check_bounds(snapshot, document),
     ]
     other_fields = "tiers (except moves), freed, front, movable, stats"
     return [*findings, Finding(f"fields other than the steps: {other_fields}", None, "not examined")]

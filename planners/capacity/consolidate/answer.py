@@ -25,12 +25,14 @@ from ....models.results.rebalance import Protected, Unmovable
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...assumptions import purchase_assumptions
+from ...certificates.node_choice.prover import with_certificates
 from ...disruption.moves.assumptions import move_assumptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
 from ...disruption.rebalance.document import replay_to_document
 from ...disruption.rebalance.operator_conditions import operator_conditions
 from ...disruption.rebalance.soft_constraints import with_soft_constraints
 from ...disruption.rebalance.value import freed_nodes
+from ..premises import consolidation_premises
 from ..provision.owned import owned_nodes, remaining_offers
 from ..provision.trial import ProvisioningProblem
 from ..purchase_tiers import purchase_tiers
@@ -121,7 +123,7 @@ def consolidate(
     conditions, interrupted = operator_conditions(
         snapshot, move_round, plan.tiers, None if search_state.interrupted else solve_variant, options, start
     )
-    return Consolidation(
+    answer = Consolidation(
         conditions=conditions,
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
@@ -145,6 +147,9 @@ def consolidate(
         interrupted=search_state.interrupted or interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
+    premises = consolidation_premises(request, move_round)
+    n_movable = len(move_round.mobility.replacement_by_pod)
+    return with_certificates(answer, snapshot, premises, n_movable, options.time_limit)
 
 
 def build_request(

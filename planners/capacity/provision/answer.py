@@ -20,6 +20,8 @@ from ....models.results.provision import (
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...assumptions import assumption_about, purchase_assumptions
+from ...certificates.node_choice.prover import with_certificates
+from ..premises import purchase_premises
 from ..purchase_tiers import purchase_tiers
 from .owned import owned_nodes, remaining_offers
 from .search import search
@@ -104,7 +106,7 @@ def provision(
             purchase=_purchase(provisioning, result.unsteered),
             changes=catalogue.change_set(result.unsteered.counts).document(),
         )
-    return Provision(
+    answer = Provision(
         instance=snapshot.name,
         max_price=None if max_price is None else max_price / PRICE_SCALE,
         status="OPTIMAL" if all(tier.proven for tier in reported) else "FEASIBLE",
@@ -130,6 +132,8 @@ def provision(
         interrupted=result.interrupted,
         seconds=round(waited + monotonic() - start, 3),
     )
+    premises = purchase_premises(provisioning, max_price)
+    return with_certificates(answer, snapshot, premises, n_movable=0, time_limit=options.time_limit)
 
 
 def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> Purchase:

@@ -22,6 +22,7 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
+from ...certificates.node_choice.prover import with_certificates
 from ..moves.assumptions import move_assumptions
 from .decoding import in_batches, outcome_of
 from .document import replay_to_document
@@ -133,6 +134,8 @@ def rebalance(
     conditions, second_search_interrupted = operator_conditions(
         snapshot, round_, answer.optimal.tiers, solve_again, options, start
     )
+    if not (interrupted or second_search_interrupted or request.goal in ("pack", "spread")):
+        answer = with_certificates(answer, snapshot, round_.premises, answer.movable, options.time_limit)
     seconds = round(waited + monotonic() - start, 3)
     stats = answer.stats.model_copy(
         update={"wall_seconds": seconds, "interrupted": interrupted or second_search_interrupted}

@@ -22,6 +22,7 @@ from ....framework.rules.movable import DESCRIPTIONS, why_not
 from ....framework.rules.protection import protected_nodes
 from ....framework.rules.supported import require_supported
 from ....framework.state.state import State
+from ....models.certificate import Premises
 from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.owners import with_spec
@@ -102,6 +103,18 @@ class MoveRound:
     def cluster(self) -> Cluster:
         """The cluster with replacements."""
         return self.move_cluster.cluster
+
+    @property
+    def premises(self) -> Premises:
+        """The request, as its certificates state it."""
+        mobility, names = self.mobility, self.cluster.node_names
+        return Premises(
+            pending="all" if mobility.schedules_pending else "none",
+            unmovable=tuple(self.cluster.pods[i].key for i in sorted(self.unmovable)),
+            kept=tuple(names[n] for n in np.flatnonzero(mobility.cannot_be_freed)),
+            max_moves=mobility.requested_max_moves,
+            prices={} if mobility.prices is None else dict(zip(names, mobility.prices.tolist(), strict=True)),
+        )
 
     @cached_property
     def state(self) -> State:

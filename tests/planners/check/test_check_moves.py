@@ -110,7 +110,6 @@ def test_tampered_moves_fail(command, change, claim, answer_of):
     [
         ({"answers": [], "othersMayWait": False}, "suggest"),
         ({"podsPerCopy": 1, "tried": 16}, "fit"),
-        ({"purchase": {}, "heuristics": []}, "provision"),
         ({"before": {}, "scenarios": []}, "what-if"),
         ({"causes": [], "message": "", "queue": 0}, "explain"),
     ],

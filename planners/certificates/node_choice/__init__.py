@@ -1,0 +1,1 @@
+"""Certificates of version 6, for answers that choose nodes to use or buy, and pods to move."""
