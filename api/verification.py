@@ -59,7 +59,7 @@ def check(
     Parameters
     ----------
     result : result, mapping, str or Path
-        From `solve`, `compare`, `why`, `drain` or `rebalance`: the result, its document, or a file of it.
+        From `solve`, `compare`, `why`, `drain`, `rebalance` or `provision`: the result, document or file.
     instance : Cluster, Snapshot, str or Path, optional
         The result's input; by default the cluster that a result was made from, or that a document names.
     name : str

@@ -46,8 +46,8 @@ Examples:
 def check(file: str, instance: str | None, printing: Printing, **cli_options: Any) -> None:
     """Verify a saved result independently of the solver.
 
-    FILE is the JSON or YAML output of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or `provision
-    --consolidate`, or `-` for standard input. INSTANCE defaults to the input that it names. A later snapshot,
+    FILE is the JSON or YAML output of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or
+    `provision`, or `-` for standard input. INSTANCE defaults to the input that it names. A later snapshot,
     or --live, shows whether a plan is stale. Exits with 1 if a claim does not hold.
     """
     from ..api import verification

@@ -38,6 +38,9 @@ class _Counts:
         offers = {cluster.node_index[name] for name in model.premises.stock}
         self.fixed = Counter(domain_of[n] for n in hosts)
         self.existing = sorted({d for n, d in enumerate(domain_of) if d >= 0 and n not in offers})
+        self.nodes: dict[int, list[int]] = defaultdict(list)
+        for d, x in zip(domain_of, model.used, strict=True):
+            self.nodes[d].append(x)
         self.variables: dict[int, list[int]] = {d: [] for d in domain_of if d >= 0}
         self.classes = [cls for cls in model.classes if cls.old in matching or cls.new in matching]
         for cls in self.classes:
@@ -72,6 +75,7 @@ def add_spread_rows(model: NodeChoice) -> None:
         # If minDomains needs all domains, the minimum is 0 while one of them has no node.
         needs_all = len(counts.variables) <= constraint.min_domains
         for d, variables in counts.variables.items():
+            model.branchable_sums[f"used[spread={k},domain={d}]"] = counts.nodes[d]
             for other in sorted(set(counts.variables if needs_all else counts.existing) - {d}):
                 terms = {x: 1 for x in variables if x in carried} | dict.fromkeys(counts.variables[other], -1)
                 spare = counts.fixed[other] + constraint.max_skew - counts.fixed[d]

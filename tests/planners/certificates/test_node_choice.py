@@ -77,8 +77,8 @@ def assert_sound_moves(snapshot, goal, max_moves):
 @pytest.mark.parametrize("seed", seeds(few=6, full=100))
 @pytest.mark.parametrize("goal", ["admit", "free-nodes"])
 def test_moves_are_bounded_soundly(goal, seed):
-    generator = moves_round_with_devices if seed % 4 == 3 else moves_round
-    assert_sound_moves(generator(seed, waiting=goal == "admit"), goal, None if seed % 3 else 1)
+    snapshot = moves_round_with_devices(seed) if seed % 4 == 3 else moves_round(seed, waiting=goal == "admit")
+    assert_sound_moves(snapshot, goal, None if seed % 3 else 1)
 
 
 @pytest.mark.parametrize("seed", seeds(few=6, full=100))
