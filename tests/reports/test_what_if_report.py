@@ -28,9 +28,9 @@ test
 Nothing changes for any pod.
 
 Tiers, most important first
-  tier                     before   bound   greedy   after   bound   greedy
-  ─────────────────────────────────────────────────────────────────────────────
-  scheduled[priority=10]        1       1        1       1       1        1
+  tier                     before         bound   greedy   after         bound   greedy
+  ─────────────────────────────────────────────────────────────────────────────────────────
+  scheduled[priority=10]        1   1 (counted)        1       1   1 (counted)        1
 
 test
   removed nodes: n2
@@ -39,9 +39,10 @@ Best plan: 2 pods left pending.
 Greedy: 2 pods left pending.
 
 Tiers, most important first
-  tier                     before   bound   greedy   after   bound   greedy
-  ───────────────────────────────────────────────────────────────────────────────────────────────
-  scheduled[priority=10]        1       1        1       0       0        0   <- first difference
+  tier                     before         bound   greedy   after             bound   greedy
+  ───────────────────────────────────────────────────────────────────────────────────────────────────────────────
+  scheduled[priority=10]        1   1 (counted)        1       0   0 (solver only)        0   \
+<- first difference
 
 Affected pods
   pod      before   after
