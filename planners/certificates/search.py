@@ -137,6 +137,8 @@ class BranchAndBound:
         if self._deadline.expired:
             return None
         model, cost = self._model, self._model.costs[self._tier]
+        unit = math.gcd(*cost.values()) or 1  # prices in millionths are too large for the LP's tolerances
+        scaled = {x: a // unit for x, a in cost.items()}
         rows = self._rows | {name: self._verifier.row(name, given) for name in given}
         blocks = [
             Row(dict.fromkeys(variables, 1), limit) for variables, limit in model.blocks if len(variables) > 1
@@ -147,13 +149,15 @@ class BranchAndBound:
         upper = [*model.upper, _MAX_SLACK]
         elastic = [Row({**r.terms, slack: -1}, r.limit) if r.limit < 0 else r for r in rows.values()]
         inequalities = [(r.terms, min(r.limit, _MAX_ROW_LIMIT)) for r in (*elastic, *blocks)]
-        penalty = _PENALTY * max(map(abs, cost.values()), default=1)
-        solution = solve_inequalities(inequalities, upper, {**cost, slack: penalty}, self._deadline.remaining)
+        penalty = _PENALTY * max(map(abs, scaled.values()), default=1)
+        solution = solve_inequalities(
+            inequalities, upper, {**scaled, slack: penalty}, self._deadline.remaining
+        )
         if solution.values is None or solution.duals is None:
             return None
         duals = zip(rows, solution.duals.tolist(), strict=False)  # without those of the blocks
         # The LP solver reports the dual value of a `<=` row as a negative number; a multiplier is positive.
-        return solution.values, {name: -dual for name, dual in duals if -dual > _MIN_MULTIPLIER}
+        return solution.values, {name: -dual * unit for name, dual in duals if -dual > _MIN_MULTIPLIER}
 
     def _cuts(self, values: Floats) -> Iterator[tuple[str, Row]]:
         """Yield further rows that the LP's solution violates; by default none."""
