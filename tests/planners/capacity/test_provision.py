@@ -453,7 +453,7 @@ def test_unsteered_purchase_is_found_by_doubling_if_adding_nodes_fails(monkeypat
 @pytest.mark.slow
 def test_pods_get_nodes_with_their_affinity_targets_although_no_method_ran(monkeypatch):
     compile_all()
-    monkeypatch.setattr(search_module, "schedule", lambda *_: None)
+    monkeypatch.setattr(search_module, "schedule_and_challenge", lambda *_: None)
     targets = [pod(f"a{k}").label(app=f"a{k}").req(cpu="1").priority(0) for k in range(4)]
     followers = [
         pod(f"b{k}").req(cpu="1").priority(9).affinity("hostname", {"app": f"a{k}"}) for k in range(4)
