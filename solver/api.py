@@ -18,7 +18,7 @@ from __future__ import annotations
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ..framework.build import build_cluster
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
@@ -34,10 +34,10 @@ from .failures import collecting_errors, containing_errors
 from .options import ProgressCallback, SolveOptions
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan
-from .plans.effort import Stopwatch, seconds_to_finish
+from .plans.effort import Duration, Stopwatch, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome
-from .plans.objective import evaluate_outcome
-from .plans.outcome import SolvedRound
+from .plans.objective import end_state, evaluate_outcome
+from .plans.outcome import Outcome, SolvedRound
 from .plans.replay import ReplayFailure, replay
 from .record import progress_of
 from .warm import COLD, WarmStart
@@ -51,12 +51,13 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from .bounds.bound import Bound
+    from .decomposition.part_search import SharedRound
     from .decomposition.search import RoundResult
-    from .local.background import BackgroundSearch
+    from .engines.engine import BackgroundTask
     from .options import Certifier
     from .plans.objective import ObjectiveVector
-    from .plans.outcome import Outcome
     from .proofs.audit import Audit
+    from .search.late_baseline import LateBaseline
 
 __all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
 
@@ -123,7 +124,8 @@ def solve_round(
         Returns the time to reserve for the caller's work on the plan, as a multiple of the time to build and
         replay it.
     """
-    with _Round(snapshot, options, watch, waited, after, like, searching=True, follow_up=follow_up) as round_:
+    with _Round(snapshot, options, watch, waited, after, like, follow_up=follow_up) as round_:
+        round_.start_greedy(needs_plan=False)
         return round_.optimal(progress, known)
 
 
@@ -173,7 +175,9 @@ def solve_both_rounds(
     follow_up: Callable[[Cluster], float] | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
     """Solve a round as `solve_both` does, also returning the cluster and the final states."""
-    with _Round(snapshot, options, watch, waited, like=like, searching=True, follow_up=follow_up) as round_:
+    with _Round(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
+        if task := round_.start_greedy(needs_plan=True):
+            return _with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)
         greedy = _with_unmet(round_.greedy())
         return _with_unmet(round_.optimal(progress, known)), greedy
 
@@ -182,6 +186,23 @@ def _with_unmet(solved: SolvedRound) -> SolvedRound:
     """Add the count of pods with unmet soft constraints to a round's plan."""
     unmet = unmet_soft_constraints(solved.cluster, solved.end, solved.outcome.placed)
     return replace(solved, plan=solved.plan.model_copy(update={"unmet_soft_constraints": unmet}))
+
+
+class _GreedyRun(NamedTuple):
+    """Greedy's result. `duration` includes indexing, and `output_seconds` is an estimate, if one was made."""
+
+    outcome: Outcome
+    value: ObjectiveVector
+    duration: Duration
+    output_seconds: float | None = None
+
+
+def _greedy_task(shared: SharedRound, needs_plan: bool, report: Callable[[_GreedyRun], None]) -> Plan | None:
+    """Report greedy's run from a child process, and then build its plan if that is needed."""
+    round_ = _Round(shared.snapshot, shared.options, ignore_progress, 0.0, cluster=shared.cluster)
+    run = round_.greedy_run
+    report(run._replace(output_seconds=seconds_to_finish(shared.cluster, run.outcome, run.duration)))
+    return _with_unmet(round_.greedy()).plan if needs_plan else None
 
 
 def load_solver() -> None:
@@ -216,8 +237,8 @@ _CERTIFY_SHARE: Final = 0.08
 _CERTIFY_SECONDS: Final = 6.0
 _CERTIFY_ELAPSED_SHARE: Final = 0.25
 
-# With at least this many pending pods, greedy is slow enough that local search starts while it runs.
-_HEAD_START_PODS: Final = 2_000
+# With at least this many pending pods, greedy is slow enough that it runs beside the search.
+_LATE_BASELINE_PODS: Final = 2_000
 # A run is reported as late if it exceeds its time limit by this share, plus some seconds.
 _LATE_SHARE: Final = 0.1
 _LATE_SECONDS: Final = 2.0
@@ -226,10 +247,10 @@ _INSTANT: Final = 1e-6
 
 
 class _Round:
-    """One round being solved. The constructor starts the clock, indexes the cluster and runs greedy.
+    """One round. The constructor starts the clock, and indexes the `cluster` unless it is given.
 
-    `greedy` and `optimal` then share that run. If `searching`, local search may start in the background, so
-    use the object as a context manager. The other arguments are those of `solve_round`.
+    `greedy` and `optimal` share one run of greedy. `start_greedy` may start a process, so use the object as a
+    context manager. The other arguments are those of `solve_round`.
     """
 
     def __init__(
@@ -241,7 +262,7 @@ class _Round:
         after: SolvedRound | None = None,
         like: Cluster | None = None,
         *,
-        searching: bool = False,
+        cluster: Cluster | None = None,
         follow_up: Callable[[Cluster], float] | None = None,
     ) -> None:
         self._follow_up = follow_up
@@ -250,49 +271,95 @@ class _Round:
         self._listener = listener
         self._loading_seconds = waited
         self._start = monotonic()
-        stopwatch = Stopwatch()
+        self._stopwatch = Stopwatch()
         self._interrupted = False
         # `_divide_time` sets these two.
         self._seconds_for_caller = 0.0  # reserved for the caller's `follow_up`
         self._seconds_reserved = 0.0  # those, plus the seconds reserved for output
         self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         snapshot = options.applied_to(snapshot)
-        self._cluster = build_cluster(snapshot, listener, like=like if after is None else after.cluster)
+        self._cluster = cluster or build_cluster(
+            snapshot, listener, like=like if after is None else after.cluster
+        )
         require_supported(self._cluster)
-        self._head_start: BackgroundSearch | None = None
-        try:
-            if searching and len(self._cluster.pending) >= _HEAD_START_PODS:
-                from .decomposition.head_start import start_local_search
-
-                # Turn an internal error into a note, and discard the note: the main search meets the
-                # error again, and reports it.
-                with collecting_errors(), containing_errors():
-                    self._head_start = start_local_search(self._cluster, options, self._start, listener)
-            self._greedy, self._greedy_value = greedy_outcome(self._cluster, options.prefer, listener)
-        except BaseException:
-            self.__exit__()
-            raise
-        self._greedy_duration = stopwatch.elapsed()  # including indexing
+        self._task: BackgroundTask | None = None
+        self._late_baseline: LateBaseline | None = None
+        self._greedy_run: _GreedyRun | None = None
+        self._seconds_before_task = 0.0
 
     def __enter__(self) -> _Round:
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._head_start is not None:
-            self._head_start.stop()
+        if self._task is not None:
+            self._task.close()
+        self._late_baseline = None  # it refers back to this object
+
+    def start_greedy(self, *, needs_plan: bool) -> BackgroundTask | None:
+        """Run greedy now or, on a large round, return the process in which it runs beside the search."""
+        cluster, options = self._cluster, self._options
+        if len(cluster.pending) >= _LATE_BASELINE_PODS:
+            from .decomposition.part_search import SharedRound
+            from .engines.engine import BackgroundTask
+            from .search.late_baseline import LateBaseline, problem_to_search_at_once
+
+            def result() -> tuple[Outcome, ObjectiveVector, Deadline]:
+                return (
+                    self.greedy_run.outcome,
+                    self.greedy_run.value,
+                    Deadline(self._start + self._divide_time()),
+                )
+
+            # The note of an internal error is discarded: the search meets the error again, and reports it.
+            with collecting_errors(), containing_errors():
+                deadline = Deadline(self._start + options.time_limit)
+                if problem := problem_to_search_at_once(cluster, options, deadline, self._listener):
+                    self._seconds_before_task = monotonic() - self._start
+                    shared = SharedRound(cluster.snapshot, options, [cluster])
+                    self._task = task = BackgroundTask(_greedy_task, shared, needs_plan)
+                    self._late_baseline = LateBaseline(problem, lambda: task.is_busy, result)
+                    return task
+        self._greedy_run = self.greedy_run
+        return None
+
+    @property
+    def greedy_run(self) -> _GreedyRun:
+        """Greedy's result. It is computed here if there is no other process, or that was lost."""
+        if self._greedy_run is None and self._task is not None:
+            self._greedy_run = self._task.receive()
+        if self._greedy_run is None:
+            outcome, value = greedy_outcome(self._cluster, self._options.prefer, self._listener)
+            self._greedy_run = _GreedyRun(outcome, value, self._stopwatch.elapsed())
+        return self._greedy_run
+
+    def greedy_from(self, task: BackgroundTask) -> SolvedRound:
+        """Return the plan that greedy's process has built and replayed."""
+        outcome = self.greedy_run.outcome
+        with collection_paused():
+            if (plan := run_to_the_end(task.receive)[0]) is None:
+                return _with_unmet(self.greedy())
+            seconds = round(self._loading_seconds + self._seconds_before_task + plan.stats.wall_seconds, 3)
+            plan = plan.model_copy(update={"stats": plan.stats.model_copy(update={"wall_seconds": seconds})})
+            return SolvedRound(plan, outcome, self._cluster, end_state(self._cluster, outcome))
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        begin = monotonic() - self._greedy_duration.wall  # so that the plan's time includes greedy's run
-        stats = Stats(verified=True, admissible=self._greedy.admissible)
-        return self._build_and_replay(self._greedy, self._greedy_value, None, "greedy", stats, begin)
+        seconds = self.greedy_run.duration.wall
+        begin = monotonic() - seconds  # so that the plan's time includes greedy's run
+        stats = Stats(verified=True, admissible=self.greedy_run.outcome.admissible)
+        return self._build_and_replay(
+            self.greedy_run.outcome, self.greedy_run.value, None, "greedy", stats, begin
+        )
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
         with collecting_errors() as errors, self._under_work_limit():
-            result = self._polished(self._search(progress, known))
-            if not self._greedy.admissible and self._greedy_value.costs < result.valuation.costs:
-                result = replace(result, best=self._greedy, valuation=self._greedy_value)
+            result = self._polished(self._no_worse_than_greedy(self._search(progress, known)))
+            if (
+                not self.greedy_run.outcome.admissible
+                and self.greedy_run.value.costs < result.valuation.costs
+            ):
+                result = replace(result, best=self.greedy_run.outcome, valuation=self.greedy_run.value)
             result = self._audited(result)
         best, value, bounds = result.best, result.valuation, result.bounds
         stats = Stats(
@@ -312,15 +379,27 @@ class _Round:
         notes = (*solved.plan.notes, *errors, *self._overrun_notes())
         return replace(solved, plan=solved.plan.model_copy(update={"notes": notes}))
 
+    def _no_worse_than_greedy(self, result: RoundResult) -> RoundResult:
+        """Wait for greedy, which may finish after the search, and take its plan if that is better."""
+        if result.interrupted and self._greedy_run is None and self._task and self._task.is_busy:
+            raise KeyboardInterrupt
+        if self.greedy_run.outcome.admissible and self.greedy_run.value.costs < result.valuation.costs:
+            from .decomposition.unsearched import result_without_search
+
+            greedy = result_without_search(self._cluster, self.greedy_run.outcome, self._options.prefer)
+            return replace(result, best=greedy.best, valuation=greedy.valuation)
+        return result
+
     def _overrun_notes(self) -> list[str]:
         """Return a note with the causes if the run has clearly exceeded its time limit."""
         limit, seconds = self._options.time_limit, monotonic() - self._start
         if self._options.work_limit is not None or seconds <= (1 + _LATE_SHARE) * limit + _LATE_SECONDS:
             return []
-        greedy, output = self._greedy_duration.wall, self._last_output_seconds or 0.0
+        greedy, output = self.greedy_run.duration.wall, self._last_output_seconds or 0.0
+        search = seconds - output - (0 if self._task else greedy)
         return [
             f"the time limit of {limit:g} s was exceeded: indexing and greedy took {greedy:.1f} s, "
-            f"the search {seconds - greedy - output:.1f} s, and building and replaying the plan "
+            f"the search {search:.1f} s, and building and replaying the plan "
             f"{output:.1f} s; greedy and the replay always finish, so raise the limit"
         ]
 
@@ -393,7 +472,9 @@ class _Round:
         remaining = self._start + options.time_limit - self._seconds_reserved - monotonic()
         seconds = max(_MIN_POLISH_SECONDS, min(remaining, _MAX_POLISH_SHARE * options.time_limit))
         if not is_metering():
-            seconds = min(seconds, _POLISH_BASE_SECONDS + _POLISH_GREEDY_SHARE * self._greedy_duration.wall)
+            seconds = min(
+                seconds, _POLISH_BASE_SECONDS + _POLISH_GREEDY_SHARE * self.greedy_run.duration.wall
+            )
         # A caller that optimises only the leading tiers does not care which nodes the pods get.
         skips_moves = result.interrupted or options.tiers is not None
         move_deadline = Deadline.after(0 if skips_moves else seconds)
@@ -402,7 +483,7 @@ class _Round:
             with final_deadline.enforced():
                 result, interrupted = run_to_the_end(
                     lambda: polished(
-                        self._cluster, result, self._greedy.placed, options.prefer, move_deadline
+                        self._cluster, result, self.greedy_run.outcome.placed, options.prefer, move_deadline
                     )
                 )
         except KeyboardInterrupt:
@@ -411,9 +492,11 @@ class _Round:
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the time reserved for building the plan is left."""
-        cluster, candidate = self._cluster, self._greedy
+        cluster, is_late = self._cluster, self._late_baseline is not None
+        candidate = Outcome() if is_late else self.greedy_run.outcome
         if known is not None and (
-            evaluate_outcome(cluster, known, self._options.prefer).costs < self._greedy_value.costs
+            is_late
+            or evaluate_outcome(cluster, known, self._options.prefer).costs < self.greedy_run.value.costs
         ):
             candidate = known
         try:
@@ -422,7 +505,7 @@ class _Round:
 
             require_engine(self._options)
             if not self._interrupted:
-                options = replace(self._options, time_limit=self._divide_time())
+                options = self._options if is_late else replace(self._options, time_limit=self._divide_time())
                 with containing_errors():  # after an internal error, continues below the block
                     return search_round(
                         cluster,
@@ -432,7 +515,7 @@ class _Round:
                         self._start,
                         listener=self._listener,
                         warm_start=self._warm_start(),
-                        head_start=self._head_start,
+                        baseline=self._late_baseline,
                         audit=self._audit,
                     )
         except BaseException as error:
@@ -464,7 +547,7 @@ class _Round:
             self._seconds_for_caller = min(follow_up_seconds, _MAX_FOLLOW_UP_SHARE * limit)
         self._seconds_reserved = output_seconds + self._seconds_for_caller
         # Polishing scores nodes as greedy does, and replays the plan as output does.
-        polish_seconds = min(_RESERVED_POLISH_SHARE * limit, output_seconds + self._greedy_duration.wall)
+        polish_seconds = min(_RESERVED_POLISH_SHARE * limit, output_seconds + self.greedy_run.duration.wall)
         return max(limit - self._seconds_reserved - polish_seconds - certificate_seconds, _INSTANT)
 
     def _estimate_output_seconds(self) -> float:
@@ -474,7 +557,9 @@ class _Round:
         """
         if self._last_output_seconds is not None:
             return self._last_output_seconds
-        return seconds_to_finish(self._cluster, self._greedy, self._greedy_duration)
+        return self.greedy_run.output_seconds or seconds_to_finish(
+            self._cluster, self.greedy_run.outcome, self.greedy_run.duration
+        )
 
     def _build_and_replay(
         self,

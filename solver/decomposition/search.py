@@ -65,9 +65,9 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
     from ...models.search_point import SearchPoint
-    from ..local.background import BackgroundSearch
     from ..options import Progress, ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
+    from ..search.late_baseline import LateBaseline
 
 # A part's *weight* is its number of (class, node) pairs. Parts that are lighter than this are merged.
 MIN_PART_WEIGHT = 200
@@ -102,34 +102,32 @@ def search_round(
     min_weight: int | None = None,
     listener: ProgressListener = ignore_progress,
     warm_start: WarmStart = COLD,
-    head_start: BackgroundSearch | None = None,
+    baseline: LateBaseline | None = None,
     audit: Audit | None = None,
 ) -> RoundResult:
     """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
     `greedy` is the starting plan, and is repaired if it is inadmissible. `start` is the round's start on the
-    monotonic clock. The bounds of `warm_start` apply only if the round is not split. `head_start` is a local
-    search of the round that is already running. `audit` is the caller's, if that checks the answer.
+    monotonic clock. The bounds of `warm_start` apply only if the round is not split. It is not split if the
+    `baseline` is still running. `audit` is the caller's, if that checks the answer.
     """
     deadline = Deadline(start + options.time_limit)
     try:
         problem = (
-            build_with_grace(cluster, start, deadline, listener)
-            if head_start is None
-            else head_start.local.model.problem
+            build_with_grace(cluster, start, deadline, listener) if baseline is None else baseline.problem
         )
     except OutOfTime:
         return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
     parts: Sequence[Part] = ()
     # After the deadline, one pass over the whole round is cheaper than splitting it.
-    if not (deadline.expired or head_start or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
+    if not (deadline.expired or baseline or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
         with suppress(OutOfTime), deadline.enforced():
             parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
         parts = merged(parts, max(MIN_PART_WEIGHT if min_weight is None else min_weight, weight // MAX_PARTS))
     if len(parts) < 2:
         search = RoundSearch(
-            problem, options, progress, start, listener=listener, head_start=head_start, audit=audit
+            problem, options, progress, start, listener=listener, baseline=baseline, audit=audit
         )
         search.run([greedy], warm_start)
         return RoundResult(

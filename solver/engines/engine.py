@@ -101,11 +101,15 @@ class Processes:
         finally:
             if is_main_thread:
                 signal.signal(signal.SIGINT, previous_handler)
-            for connection, (_, process) in self._running.items():
-                process.kill()
-                process.join()
-                connection.close()
-            self._running.clear()
+            self.close()
+
+    def close(self) -> None:
+        """Kill the processes that still run."""
+        for connection, (_, process) in self._running.items():
+            process.kill()
+            process.join()
+            connection.close()
+        self._running.clear()
 
     def _forward_interrupt(self, number: int, frame: FrameType | None) -> None:
         self._interrupted = True
@@ -148,6 +152,27 @@ class Processes:
             raise content
         if kind == "result":
             yield number, content
+
+
+class BackgroundTask(Processes):
+    """One task in a child process, while this process goes on. Ctrl-C does not reach it, so `close` it."""
+
+    def __init__(self, work: Work, shared: Any, task: Any = None) -> None:
+        super().__init__(1)
+        self._start(work, shared, 0, task)
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether it runs, and has no message waiting."""
+        return any(not connection.poll() for connection in self._running)
+
+    def receive(self) -> Any:
+        """Wait for its next report or its result; None if the process has ended without one."""
+        messages: list[Any] = []
+        for connection in list(self._running):
+            for _, result in self._receive(connection, lambda _, item: messages.append(item)):
+                messages.append(result)
+        return None if not messages or isinstance(messages[0], Lost) else messages[0]
 
 
 @contextmanager

@@ -77,7 +77,7 @@ class LocalSearchMethod(Method):
         with search_lock_released():
             if self._constructed:
                 improved = local.improve(tier + 1, deadline)
-            elif not local.improvements:  # otherwise the background threads have built one
+            elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         self._constructed = True
         self.state.record_improvement(improved)

@@ -128,7 +128,7 @@ class ArraySearch:
         note.
     """
 
-    def __init__(self, state: SearchState, local: LocalSearch | None = None) -> None:
+    def __init__(self, state: SearchState) -> None:
         self._state = state
         self.local: LocalSearch | None = None
         self.relaxation: NodeRelaxation | None = None
@@ -138,8 +138,11 @@ class ArraySearch:
         self._decoding_per_step = _DECODING_PER_STEP
         self._decoded_at = monotonic()
         self._end = state.deadline  # `refresh_costs` shortens the state's deadline, to leave time to decode
-        if local is not None:
-            self._attach(local)
+
+    def end_by(self, deadline: Deadline) -> None:
+        """Bring the end of the search forward."""
+        self._end = min(self._end, deadline)
+        self._state.deadline = min(self._state.deadline, deadline)
 
     @cached_property
     def n_tiers(self) -> int:

@@ -166,8 +166,11 @@ class _Scheduler:
         state = self._state
         try:
             self._lock.acquire()
+            is_last = [threading.current_thread()] == self._helpers[-1:]
             while not (self._stopping or state.interrupted or state.deadline.expired):
-                if turn := self._next_turn(is_main=is_main):
+                if is_last and state.is_core_lent():
+                    self._lock.wait(_SHORTEST_TURN)
+                elif turn := self._next_turn(is_main=is_main):
                     self._take(turn)
                     self._lock.notify_all()
                     state.report_best(state.names[turn.tier])

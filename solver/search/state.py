@@ -43,7 +43,7 @@ from ..plans.trivial_bounds import trivial_bound
 from .incumbent import Incumbent
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ...encoders.problem import Problem
     from ...framework.state.state import State
@@ -138,6 +138,8 @@ class SearchState:
         the sizes at which methods switch on and off.
     candidate_source : Candidates or None
         The search that may hold a candidate, once it has started.
+    is_core_lent : callable
+        Whether another process uses one of the cores now.
     """
 
     problem: Problem
@@ -148,6 +150,7 @@ class SearchState:
     listener: ProgressListener = ignore_progress
     interrupted: bool = False
     candidate_source: Candidates | None = None
+    is_core_lent: Callable[[], bool] = field(default=lambda: False)
     deadline: Deadline = field(init=False)
     estimated_variables: int = field(init=False)
     incumbent: Incumbent = field(init=False)

@@ -13,7 +13,7 @@ from ...framework.planning.measures.custom_tiers import (
 )
 from ...models.progress import ProgressListener, ignore_progress
 from ..bounds.bound import Source
-from ..deadline import OutOfTime, monotonic
+from ..deadline import OutOfTime, monotonic, uninterrupted
 from ..failures import containing_errors, report
 from ..kernel.compiler import is_compiling
 from ..plans.trivial_bounds import counted_bounds
@@ -27,17 +27,17 @@ from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains
 from .params import SearchParams, default_params
 from .scheduler import Method, schedule
-from .state import SearchState, Tally
+from .state import SearchState
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ...encoders.problem import Problem
     from ...models.search_point import SearchPoint
-    from ..local.background import BackgroundSearch
     from ..options import ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
     from ..plans.outcome import Outcome
+    from .late_baseline import LateBaseline
 
 # A method may turn its last solution into a plan for this long after the deadline: a share of the time
 # limit, and at least some seconds.
@@ -54,7 +54,7 @@ NOT_COMPILED: Final = (
 class RoundSearch:
     """The search for the best admissible outcome of one problem.
 
-    `head_start` is a local search that was started while greedy ran. `run` stops it, and continues from it.
+    `baseline` is greedy's run, if that has not finished yet.
     `audit` is the caller's, if that goes on to check the answer.
     """
 
@@ -64,7 +64,7 @@ class RoundSearch:
     start: float = field(default_factory=monotonic)
     params: SearchParams = field(default_factory=default_params)
     listener: ProgressListener = ignore_progress
-    head_start: BackgroundSearch | None = None
+    baseline: LateBaseline | None = None
     audit: Audit | None = None
 
     def __post_init__(self) -> None:
@@ -76,7 +76,9 @@ class RoundSearch:
             self.state.add_bound(name, self.state.trivial_bound(name), (), Source.FEASIBLE_NODES)
         self._audit = self.audit or Audit(self.problem.cluster, self.options)
         self._record = Record(self.start)
-        self._arrays = ArraySearch(self.state, self.head_start.local if self.head_start else None)
+        self._arrays = ArraySearch(self.state)
+        if self.baseline is not None:
+            self.state.is_core_lent = self.baseline.is_busy
         self._local = LocalSearchMethod(self.state, self._arrays)
 
     @property
@@ -153,20 +155,30 @@ class RoundSearch:
             if open_tiers and warm_start.start is not None:
                 self._consider(warm_start.start)
             state.incumbent.report_to(self._record)
-            self._end_head_start()
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
             hard_deadline = state.deadline.reserving(-grace)  # later than the deadline, by the grace period
             with containing_errors(), hard_deadline.enforced():
-                schedule(state, self.methods(), self.options.workers, self._check_bounds)
+                schedule(state, self.methods(), self.options.workers, self._between_turns)
         except OutOfTime:
             pass
         except KeyboardInterrupt:
             state.interrupted = True
             for outcome in waiting:  # however early the interrupt, the plan is no worse than they are
                 self._consider(outcome)
-        finally:
-            self._end_head_start()
         self._finish()
+
+    def _between_turns(self) -> None:
+        """Take in greedy's outcome if it has arrived, and check new bounds."""
+        state = self.state
+        if self.baseline is not None and not self.baseline.is_busy():
+            with uninterrupted():
+                outcome, value, deadline = self.baseline.result()
+            self._arrays.end_by(deadline)
+            if value.costs < state.costs:
+                self._consider(outcome)
+            self.baseline = None
+            state.refresh_costs()
+        self._check_bounds()
 
     def _check_bounds(self, *, is_last: bool = False) -> None:
         self._audit.relaxation = self._arrays.relaxation
@@ -177,22 +189,12 @@ class RoundSearch:
         state = self.state
         if (repaired := repair(self.problem, outcome, state.deadline)) is None:
             return
-        # Skip the replay if time is short, since the final replay checks the plan anyway. A round with a head
-        # start is so large that a replay takes seconds, and local search will soon have a better plan.
-        if state.deadline.expired or self.head_start is not None:
+        # Skip the replay if time is short, since the final replay checks the plan anyway. A round with a late
+        # baseline is so large that a replay takes seconds, and local search will soon have a better plan.
+        if state.deadline.expired or self.baseline is not None:
             state.incumbent.offer(repaired, state.evaluate(repaired))
         else:
             state.offer(repaired)
-
-    def _end_head_start(self) -> None:
-        """Stop the background threads, and add their work to the statistics."""
-        head_start, self.head_start = self.head_start, None
-        if head_start is not None:
-            with containing_errors():
-                head_start.stop()
-            self.state.tally(self._local.name).add(
-                Tally(seconds=head_start.seconds, turns=1, plans=head_start.local.improvements)
-            )
 
     def _finish(self) -> None:
         """Decode the last candidate, check the last bounds, and report every tier."""

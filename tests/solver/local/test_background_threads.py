@@ -1,21 +1,20 @@
-"""The threads of a search end with the run, however that ends."""
+"""The threads of a search, and greedy's process, end with the run, however that ends."""
 
+import os
 import threading
 from dataclasses import replace
 
 import pytest
 from support.assertions.plans import AMPLE_SECONDS, OPTIONS
-from support.runners.kernels import ensure_compiled, model_of
+from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
+from kubestow.models.errors import KubestowError
 from kubestow.solver import api
-from kubestow.solver.failures import STRICT_ENV_VAR
+from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
-from kubestow.solver.local import background
-from kubestow.solver.local.background import BackgroundSearch
-from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
 
@@ -25,12 +24,12 @@ THREE_WORKERS = replace(OPTIONS, workers=3)
 
 @pytest.fixture(autouse=True)
 def threads(monkeypatch):
-    """Start local search before greedy; return the threads that the run starts."""
+    """Run greedy beside the search; return the threads that the run starts."""
     ensure_compiled(search)  # local search runs only with its compiled kernel
     # No model counts as small and every model as huge, so CP-SAT does not go first.
     set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
-    monkeypatch.setattr(api, "_HEAD_START_PODS", 0)
+    monkeypatch.setattr(api, "_LATE_BASELINE_PODS", 0)
     started, start = set(), threading.Thread.start
 
     def recording(self):
@@ -50,6 +49,7 @@ def raising(error):
 
 def end_search_early(monkeypatch):
     """Press Ctrl-C in the first turn of column generation, so that the test need not wait for the limit."""
+    monkeypatch.setattr(BackgroundTask, "is_busy", False)  # so the search first waits for greedy
     monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
 
 
@@ -57,49 +57,43 @@ def have_ended(threads):
     return len(threads) >= 2 and not any(thread.is_alive() for thread in threads)
 
 
-def test_a_background_thread_builds_a_solution_by_itself(monkeypatch):
-    local, built = LocalSearch(model_of(SNAPSHOT), ensure_compiled(search), 0), threading.Event()
-    construct = local.construct
-    monkeypatch.setattr(local, "construct", lambda *a, **k: (construct(*a, **k), built.set()))
-    head_start = BackgroundSearch(local, 1)  # one thread
-    built.wait(AMPLE_SECONDS)
-    head_start.stop()
-    assert local.best is not None
-    assert local.moves > 0
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_late_baseline_equals_greedy_alone(is_lost, monkeypatch):
+    only_methods(monkeypatch)  # the search ends at once, with the empty plan
+    if is_lost:
+        monkeypatch.setattr(api, "_greedy_task", lambda *_: os._exit(1))
+    optimal, greedy = api.solve_both(SNAPSHOT, THREE_WORKERS)
+    assert greedy.steps == api.solve_greedy(SNAPSHOT).steps
+    assert optimal.vector() == greedy.vector()
 
 
-def test_ctrl_c_during_the_search_ends_the_threads_and_keeps_the_plan(threads, monkeypatch):
-    monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
+def test_ctrl_c_after_greedy_keeps_the_plan(threads, monkeypatch):
+    end_search_early(monkeypatch)
     plan = api.solve(SNAPSHOT, THREE_WORKERS)
     assert plan.stats.interrupted
-    assert plan.stats.verified
+    assert plan.vector() <= api.solve_greedy(SNAPSHOT).vector()
     assert have_ended(threads)
 
 
-@pytest.mark.parametrize("error", [KeyboardInterrupt, ValueError])
-@pytest.mark.parametrize("step", ["api.greedy_outcome", "api.build_plan"])
-def test_an_error_outside_the_search_ends_the_threads(step, error, threads, monkeypatch):
-    end_search_early(monkeypatch)
-    monkeypatch.setattr(f"kubestow.solver.{step}", raising(error))
-    # A Ctrl-C while the plan is built is raised as `Unreplayed`.
-    with pytest.raises((error, api.Unreplayed)):
+def test_search_starts_before_greedy_ends_and_ctrl_c_then_stops_both(threads, monkeypatch):
+    monkeypatch.setattr(api, "_greedy_task", lambda *_: threading.Event().wait(AMPLE_SECONDS))
+    monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
+    with pytest.raises(KeyboardInterrupt):
         api.solve(SNAPSHOT, THREE_WORKERS)
     assert have_ended(threads)
+
+
+@pytest.mark.parametrize("step", ["api.greedy_outcome", "api.build_plan"])
+def test_error_outside_the_search_reaches_the_caller(step, threads, monkeypatch):
+    end_search_early(monkeypatch)
+    monkeypatch.setattr(f"kubestow.solver.{step}", raising(KubestowError("unsupported")))
+    with pytest.raises(KubestowError, match="unsupported"):
+        api.solve(SNAPSHOT, THREE_WORKERS)
+    assert not any(thread.is_alive() for thread in threads)
 
 
 def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
     monkeypatch.setattr(ColumnGeneration, "run", raising(ValueError("no domain")))
     with pytest.raises(ValueError, match="no domain"):
         api.solve(SNAPSHOT, THREE_WORKERS)
-    assert have_ended(threads)
-
-
-def test_errors_of_all_background_threads_become_a_note(threads, monkeypatch):
-    monkeypatch.delenv(STRICT_ENV_VAR)  # under it, as in all other tests, internal errors are fatal
-    # Each background thread calls this first.
-    monkeypatch.setattr(background, "expiring_when", raising(ValueError("no domain")))
-    end_search_early(monkeypatch)
-    plan = api.solve(SNAPSHOT, THREE_WORKERS)
-    assert plan.stats.verified
-    assert [note for note in plan.notes if note.startswith("internal error: ValueError: no domain")]
     assert have_ended(threads)
