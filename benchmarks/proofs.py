@@ -8,13 +8,15 @@ from typing import Any
 
 import kubestow as ks
 from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.search.array_search import array_model
 
 from .midsize.examination import faults_of, faults_of_relaxation
-from .midsize.mutants import MUTANTS, mutated
+from .midsize.mutants import MUTANTS, changes, mutated
 from .midsize.rounds import midsize_round
 from .production import SITUATIONS
 from .published import READERS, missing_data
@@ -71,10 +73,13 @@ def measure_mutants(rounds: int) -> dict[str, Any]:
     by_veto: dict[str, int] = {}
     by_test: dict[str, int] = {}
     for seed in range(rounds):
-        if not (survivors := [name for name in MUTANTS if name not in by_veto or name not in by_test]):
-            break
-        solved = solve_round(midsize_round(seed)[0], SolveOptions(work_limit=1))
-        problem = build_problem(solved.cluster)
+        snapshot, _ = midsize_round(seed)
+        model = array_model(problem := build_problem(build_cluster(snapshot)))
+        survivors = [name for name in MUTANTS if name not in by_veto or name not in by_test]
+        if not (survivors := [name for name in survivors if model and changes(name, model)]):
+            continue
+        print(f"  seed {seed}: {'; '.join(survivors)}", file=sys.stderr, flush=True)
+        solved = solve_round(snapshot, SolveOptions(work_limit=1))
         for name in survivors if solved.outcome.admissible else ():
             with mutated(name):
                 for fault in faults_of_relaxation(problem, solved.outcome):
@@ -141,9 +146,9 @@ WRONG_ROWS = register(
         name="mutants",
         title="Wrong rows",
         description="""
-One kind of row of the node relaxation is broken at a time. The table has the first mid-size seed on which the
-verifier rejects a bound, and the first on which a known plan beats one.""",
-        cases=({"rounds": 100},),
+One kind of row of the node relaxation is broken at a time. The table has the first of 60 mid-size seeds on
+which the verifier rejects a bound, and the first on which a known plan beats one.""",
+        cases=({"rounds": 60},),
         quick_cases=({"rounds": 0},),
         measure=measure_mutants,
         table_rows=lambda rows: [mutant for row in rows for mutant in row["mutants"]],

@@ -50,6 +50,15 @@ MUTANTS: Final[dict[str, Callable[[ArrayModel, Program], None]]] = {
 }
 
 
+def changes(name: str, model: ArrayModel) -> bool:
+    """Whether a round has the rows that a mutant breaks."""
+    program = build_program(model)
+    arrays = program.limit, program.coefficients, program.capacity, program.rule_limit
+    originals = [array.copy() for array in arrays]
+    MUTANTS[name](model, program)
+    return not all(map(np.array_equal, arrays, originals))
+
+
 @contextmanager
 def mutated(name: str) -> Iterator[None]:
     """Build every relaxation of the block with one of `MUTANTS`."""
