@@ -50,13 +50,13 @@ if TYPE_CHECKING:
     from ..framework.state.state import State
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
-    from .bounds.bound import Bound
     from .decomposition.part_search import SharedRound
     from .decomposition.search import RoundResult
     from .engines.engine import BackgroundTask
     from .options import Certifier
+    from .plans.bound import Bound
     from .plans.objective import ObjectiveVector
-    from .proofs.audit import Audit
+    from .search.audit import Audit
     from .search.late_baseline import LateBaseline
 
 __all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
@@ -424,7 +424,7 @@ class _Round:
 
     @cached_property
     def _audit(self) -> Audit:
-        from .proofs.audit import Audit
+        from .search.audit import Audit
 
         return Audit(self._cluster, self._options)
 

@@ -23,7 +23,7 @@ from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.state.moves import Bind, Deallocate, Leave, Mark
 from ..models.snapshot import Snapshot
 from ..models.tiers import CUSTOM_TIERS, PREFERENCES
-from .bounds.bound import Bound, Source
+from .plans.bound import Bound, Source
 from .plans.outcome import Outcome
 
 if TYPE_CHECKING:

@@ -14,8 +14,8 @@ from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.backends.cpsat import new_solver
-from kubestow.solver.bounds.bound import Bound, Source, tiers_of
 from kubestow.solver.deadline import NEVER, Deadline, OutOfTime
+from kubestow.solver.plans.bound import Bound, Source, tiers_of
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.proofs.prover import Prover

@@ -16,8 +16,8 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, Final, Protocol
 
-from ...solver.bounds.bound import Source
 from ...solver.deadline import monotonic
+from ...solver.plans.bound import Source
 from ...solver.plans.outcome import Outcome
 from ...solver.search.scheduler import Method
 from ..packing.planner_state import PlannerState

@@ -7,13 +7,13 @@ from typing import TYPE_CHECKING
 from ...models.inputs.purchases import PRICE_SCALE
 from ...models.results.provision import PurchaseTier
 from ...models.tiers import PRICE
-from ...solver.bounds.bound import tiers_of
+from ...solver.plans.bound import tiers_of
 from ...solver.plans.objective import ObjectiveVector
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-    from ...solver.bounds.bound import Bound
+    from ...solver.plans.bound import Bound
     from ...solver.plans.objective import TierValue
 
 

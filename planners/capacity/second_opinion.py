@@ -5,9 +5,9 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
-from ...solver.bounds.bound import Source
 from ...solver.deadline import Deadline, OutOfTime
 from ...solver.failures import containing_errors
+from ...solver.plans.bound import Source
 from ...solver.search.scheduler import schedule
 
 if TYPE_CHECKING:

@@ -1,1 +1,1 @@
-"""The type of all bounds, and bounds from linear relaxations that are safe against rounding."""
+"""Bounds from linear relaxations, safe against rounding."""

@@ -33,15 +33,15 @@ from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
 from .. import failures
-from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
+from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..plans.trivial_bounds import counted_bounds
-from ..proofs.audit import Audit
 from ..search.array_search import bound_open_tiers, new_relaxation
+from ..search.audit import Audit
 from ..search.incumbent import Incumbent
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart

@@ -26,8 +26,8 @@ from ...models.plan import (
     Step,
     Unschedulable,
 )
-from ..bounds.bound import Bound, tiers_of
 from .apply import apply_moves
+from .bound import Bound, tiers_of
 from .device_allocations import allocation_documents
 from .objective import ObjectiveVector, end_state
 from .objects import objects_of
@@ -64,7 +64,9 @@ def build_plan(
     unbound_in_input = (*cluster.pending, *cluster.gated, *cluster.untried)
     return Plan(
         conditions=conditions_of(
-            cluster.snapshot, ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input)
+            cluster.snapshot,
+            ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input),
+            victims=(cluster.pods[i].pod for i in outcome.victims),
         ),
         instance=cluster.snapshot.name,
         scheduler=scheduler,

@@ -16,7 +16,7 @@ from ...framework.planning.measures.custom_tiers import (
 from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
-from ..bounds.bound import Bound, Source
+from .bound import Bound, Source
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -1,1 +1,1 @@
-"""Check the bounds of a search independently, and withdraw those that fail (docs/proof.md)."""
+"""Submit the bounds of the node relaxation to the independent verifier (docs/proof.md)."""

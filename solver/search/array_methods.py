@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from collections.abc import Hashable
 
     from ..arrays.model import Assignment
-    from ..bounds.bound import Source
     from ..local.search import LocalSearch
     from ..node_relaxation.relaxation import NodeRelaxation
+    from ..plans.bound import Source
     from .array_search import ArraySearch
     from .state import SearchState
 

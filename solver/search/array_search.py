@@ -24,7 +24,6 @@ from ...models import tiers
 from ..arrays.costs import build_costs
 from ..arrays.decoding import assignment_of, decode
 from ..arrays.model import OUT, ArrayModel, build_model
-from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, monotonic, uninterrupted
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel import search as search_kernel
@@ -33,6 +32,7 @@ from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
 from ..ordering.decoding import apply_and_fill, salvage
 from ..plans.apply import new_allocations
+from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 

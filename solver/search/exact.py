@@ -17,12 +17,12 @@ from typing import TYPE_CHECKING, Final
 
 from ..backends.interrupts import run_interruptibly
 from ..backends.lp import new_interrupter
-from ..bounds.bound import Source
 from ..bounds.lp_relaxation import lp_bound
 from ..deadline import monotonic
 from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
 from ..ordering.decoding import count_by_class
+from ..plans.bound import Source
 from .scheduler import Method, search_lock_released
 from .state import Decoded
 

@@ -9,8 +9,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
-from ..bounds.bound import Source
 from ..ordering.decoding import order_and_complete
+from ..plans.bound import Source
 from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
 

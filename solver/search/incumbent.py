@@ -17,8 +17,8 @@ from ...framework.planning.measures.custom_tiers import (
 )
 from ...models.errors import BoundContradiction
 from ...models.extensions import blamed
-from ..bounds.bound import Bound, Source
 from ..failures import is_strict, report
+from ..plans.bound import Bound, Source
 from ..plans.outcome import Outcome, dump
 from ..plans.trivial_bounds import counted_bounds
 

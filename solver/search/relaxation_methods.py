@@ -17,9 +17,9 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ..backends.cpsat import new_solver
-from ..bounds.bound import Source
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
+from ..plans.bound import Source
 from .scheduler import Method, search_lock_released
 
 if TYPE_CHECKING:

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ..arrays.model import Assignment
-    from ..bounds.bound import Source
     from ..deadline import Deadline
     from ..node_relaxation.relaxation import NodeRelaxation
+    from ..plans.bound import Source
     from .state import SearchState
 
 

@@ -30,12 +30,12 @@ from ...models.extensions import blamed
 from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import PREFERENCES
-from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, monotonic, peek_clock
 from ..model.round_model import RoundModel
 from ..options import Progress
 from ..ordering.decoding import apply_and_fill, assign_pods, salvage
 from ..ordering.sequencer import Sequencer
+from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
 from ..plans.replay import inadmissible, replay_moves

@@ -12,16 +12,16 @@ from ...framework.planning.measures.custom_tiers import (
     custom_tiers,
 )
 from ...models.progress import ProgressListener, ignore_progress
-from ..bounds.bound import Source
 from ..deadline import OutOfTime, monotonic, uninterrupted
 from ..failures import containing_errors, report
 from ..kernel.compiler import is_compiling
+from ..plans.bound import Source
 from ..plans.trivial_bounds import counted_bounds
-from ..proofs.audit import Audit
 from ..record import Record
 from ..warm import COLD, WarmStart
 from .array_methods import LocalSearchMethod, RelaxedRound
 from .array_search import ArraySearch
+from .audit import Audit
 from .construction import Construction, repair
 from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains

@@ -9,7 +9,7 @@ import pytest
 from support.builders.core import cluster, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.solver.bounds.bound import Bound, Source, tiers_of
+from kubestow.solver.plans.bound import Bound, Source, tiers_of
 from kubestow.solver.plans.objective import ObjectiveVector, TierValue
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.incumbent import Incumbent

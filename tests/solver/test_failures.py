@@ -8,8 +8,8 @@ from click.testing import CliRunner
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.framework.state.moves import Bind
-from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.failures import STRICT_ENV_VAR
+from kubestow.solver.plans.bound import Bound, Source
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.construction import Construction
 

@@ -46,7 +46,7 @@ if TYPE_CHECKING:
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
-    from ....solver.bounds.bound import Bound
+    from ....solver.plans.bound import Bound
     from ..provision.trial import ApplyChanges
     from .state import PurchasePlan
 

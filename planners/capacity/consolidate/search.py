@@ -19,8 +19,8 @@ from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.errors import is_interrupt
-from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline, monotonic
+from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
 from ...disruption.rebalance.relaxation import MoveRelaxation

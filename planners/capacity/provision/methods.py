@@ -20,10 +20,10 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
+from ....solver.plans.bound import Source
 from ....solver.search.scheduler import Method
 from ...packing.priced_model import NEW_NODES_TIER
 from ...packing.priced_search import PricedSearch

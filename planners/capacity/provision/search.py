@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
 from ....models.errors import is_interrupt
-from ....solver.bounds.bound import Bound, Source
 from ....solver.deadline import Deadline, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
+from ....solver.plans.bound import Bound, Source
 from ....solver.search.params import DEFAULT
 from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import JointModel

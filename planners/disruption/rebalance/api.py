@@ -17,9 +17,9 @@ from ....models.plan import Stats, Tier
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Protected, Rebalance, Unmovable
 from ....solver.backends.interrupts import run_to_the_end
-from ....solver.bounds.bound import Bound, tiers_of
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
+from ....solver.plans.bound import Bound, tiers_of
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
 from ...certificates.node_choice.prover import with_certificates

@@ -19,8 +19,8 @@ from ....models import tiers
 from ....models.errors import is_interrupt
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint
-from ....solver.bounds.bound import Bound, Source, tiers_of
 from ....solver.deadline import Deadline
+from ....solver.plans.bound import Bound, Source, tiers_of
 from .decoding import outcome_of
 from .search import MoveSearch
 from .starts import empty_nodes_greedily

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.tiers import PREFERENCES
-from ....solver.bounds.bound import Source
 from ....solver.deadline import Deadline, monotonic
-from ....solver.proofs.audit import Audit
+from ....solver.plans.bound import Source
+from ....solver.search.audit import Audit
 from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.scheduler import Method, schedule

@@ -28,7 +28,7 @@ from ....framework.planning.packing import tightest_node
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.state.moves import Bind
 from ....models import tiers
-from ....solver.bounds.bound import Source
+from ....solver.plans.bound import Source
 from ....solver.search.scheduler import Method
 from .decoding import outcome_of, passes_replay
 from .starts import try_moving

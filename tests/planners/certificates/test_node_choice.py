@@ -30,9 +30,9 @@ from kubestow.planners.check.documents import check_document
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.state import MoveState
-from kubestow.solver.bounds.bound import Source
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.bound import Source
 
 pytestmark = pytest.mark.slow
 

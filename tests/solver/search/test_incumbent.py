@@ -17,11 +17,11 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.errors import BoundContradiction
 from kubestow.solver.api import solve
-from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.decomposition import search as decomposition
 from kubestow.solver.decomposition.part_search import search_part
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+from kubestow.solver.plans.bound import Bound, Source
 from kubestow.solver.plans.objective import ObjectiveVector, TierValue
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import exact

@@ -10,8 +10,8 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
-from kubestow.solver.bounds.bound import Source
 from kubestow.solver.ordering.decoding import apply_and_fill
+from kubestow.solver.plans.bound import Source
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.construction import Construction

@@ -15,10 +15,10 @@ from kubestow.planners.disruption.rebalance.priced_moves import PricedMoves
 from kubestow.planners.disruption.rebalance.relaxation import MoveRelaxation
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
-from kubestow.solver.bounds.bound import Bound, Source
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.bound import Bound, Source
 from kubestow.solver.search.params import SearchParams
 
 # Values of `small_model`, the number of variables up to which CP-SAT searches the whole round first.

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ...models.certificate import Certificate
     from ...models.plan import Proof
-    from ..plans.objective import ObjectiveVector
+    from .objective import ObjectiveVector
 
 
 class Source(StrEnum):

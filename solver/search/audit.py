@@ -15,12 +15,12 @@ from ...framework.certificates.claims import certifiable
 from ...models.plan import Tier
 from ...models.tiers import CUSTOM_TIERS
 from ..arrays.decoding import assignment_of
-from ..bounds.bound import Bound, Source
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import containing_errors
-from ..search.array_search import new_relaxation
+from ..plans.bound import Bound, Source
+from ..proofs.prover import Prover, costs_in
 from ..work import refunded
-from .prover import Prover, costs_in
+from .array_search import new_relaxation
 from .second_opinion import challenge
 
 if TYPE_CHECKING:
@@ -29,8 +29,8 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ..node_relaxation.relaxation import NodeRelaxation
     from ..options import SolveOptions
-    from ..search.incumbent import Incumbent
-    from ..search.state import SearchState
+    from .incumbent import Incumbent
+    from .state import SearchState
 
 #: The share of the time limit for all checks and certificates.
 AUDIT_SHARE: Final = 0.1

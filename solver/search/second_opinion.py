@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ..deadline import Deadline, uninterrupted
-from ..search.exact import SECONDS_PER_DECISION, WholeModel
-from ..search.state import Decoded
+from .exact import SECONDS_PER_DECISION, WholeModel
+from .state import Decoded
 
 if TYPE_CHECKING:
-    from ..search.state import SearchState
+    from .state import SearchState
 
 # The length of the search: some seconds, plus a multiple of the time to build the model.
 _BASE_SECONDS: Final = 0.3

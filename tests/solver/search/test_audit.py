@@ -5,10 +5,10 @@ from support.runners.search_params import only_methods, set_search_parameters
 
 import kubestow as ks
 from kubestow.models.errors import BoundContradiction
-from kubestow.solver.bounds.bound import Source
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation
 from kubestow.solver.node_relaxation.program import build_program
+from kubestow.solver.plans.bound import Source
 from kubestow.solver.proofs import prover
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.construction import Construction
