@@ -1,6 +1,8 @@
 """Register events by name, with hint functions that return a plain truth value (KEP-4247)."""
 
+import inspect
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 from ...models.errors import ExtensionError
@@ -38,6 +40,11 @@ def on(resource: str, action: str, hint: Callable[[Pod, Any, Any], object] | Non
     event = ClusterEvent(_RESOURCES[resource], actions)
     if hint is None:
         return Registration(event)
+    try:
+        with suppress(ValueError):  # some built-in functions have no signature
+            inspect.signature(hint).bind(None, None, None)
+    except TypeError:
+        raise ExtensionError(f"the hint for {resource} must be a function of (pod, old, new)") from None
 
     def evaluate(pod: Pod, old: Any, new: Any) -> QueueingHint:
         try:

@@ -88,3 +88,10 @@ def test_fallbacks_and_guards_are_counted():
     assert fallbacks == stockout.document["runs"]["greedy"]["fallbacks"] > 0
     name = "kubestow_guarded_preemptions_total"
     assert total(guarded, name) > total(stockout, name) == 0
+
+
+@pytest.mark.parametrize("hint", [lambda pod, new: True, True])
+def test_hint_with_a_wrong_signature_names_the_plugin(hint):
+    rule = ks.constraint(EXAMPLE.SolarOnly, hints=hints_of("Node", "Add", hint))
+    with rule, pytest.raises(ks.KubestowError, match="constraint SolarOnly: the hint for Node must be"):
+        ks.simulate(feed_changes())
