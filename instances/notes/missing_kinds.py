@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from ...models.kubernetes.affinity import PodAffinityTerm
+from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.resource_api import ResourceClaimSpec
 from ...models.kubernetes.storage import PersistentVolumeClaim
@@ -177,6 +178,8 @@ class _PodReferences:
     def _open_claims(self, pod: Pod) -> Iterator[ResourceClaimSpec]:
         generated = {item.name: item.resource_claim_name for item in pod.status.resource_claim_statuses}
         for item in pod.spec.resource_claims:
+            if item.name == SHARE_CLAIM:  # its devices come from the nodes
+                continue
             claim = item.resource_claim_name or generated.get(item.name)
             stored = self._device_claims.get(f"{pod.namespace}/{claim}")
             if stored is not None and stored.status.allocation is None:

@@ -273,3 +273,11 @@ def test_kai_container_memory_is_the_request_or_else_the_limit(bounds, placed):
 def test_invalid_kai_container_memory_is_refused():
     with pytest.raises(InputError, match=r"gpu-memory\.request.*must be a positive amount"):
         snapshot_of([kai_node("n", 1), gpu_pod("p", None, container_memory(request="lots"))])
+
+
+def test_cordoned_cards_are_not_reported_as_missing_resource_slices(tmp_path):
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps([with_cordon(hami_node("n", 1), "GPU-acme0"), hami_pod("p", mem=1000)]))
+    result = kubestow.greedy(file)
+    assert not result.placed
+    assert "ResourceSlices" not in str(result.notes)
