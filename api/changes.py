@@ -283,7 +283,7 @@ def provision(
         raise KubestowError(f"max_price: {error}") from None
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot)
-    pool_rules = PoolRules(catalogue, snapshot)
+    pool_rules = PoolRules(catalogue, snapshot, only_copies=not node_groups)
     answer = plan_purchase(
         pool_rules.with_offered_domains(),
         catalogue,
@@ -334,7 +334,7 @@ def consolidate(
     require_string("group_label", group_label)
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
-    pool_rules = PoolRules(catalogue, snapshot)
+    pool_rules = PoolRules(catalogue, snapshot, only_copies=not node_groups)
     answer = plan_consolidation(
         pool_rules.with_offered_domains(),
         catalogue,

@@ -31,12 +31,17 @@ from ..notes.unmodelled import with_pod_count
 from .labels import labels_of
 
 _SPREAD: Final = "not modelled: Karpenter's spread over offered domains, for pods that can use existing nodes"
+_OTHER_OFFERS: Final = "not modelled: NodePools' types and zones that have no node yet; pass --node-groups"
 
 
 class PoolRules:
-    """The rules of a snapshot's NodePools, whose offers are in `catalogue`."""
+    """The rules of a snapshot's NodePools, whose offers are in `catalogue`.
 
-    def __init__(self, catalogue: Catalogue, snapshot: Snapshot) -> None:
+    With `only_copies`, the catalogue was derived from the existing nodes, so the pools may offer more.
+    """
+
+    def __init__(self, catalogue: Catalogue, snapshot: Snapshot, *, only_copies: bool = False) -> None:
+        self._only_copies = only_copies
         self._snapshot = snapshot
         self._pools = [item for item in snapshot.custom_resources if isinstance(item, NodePool)]
         self._pending = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal)]
@@ -67,7 +72,12 @@ class PoolRules:
         launched = {key for item in bought for keys in item.nodes.values() for key in keys}
         launched.update([move.pod for move in moves if move.replacement in launched])
         pods = [*self._pending, *(pod for pod in snapshot.pods if pod.key in moved)]
-        rules = [(name, pods) for name in sorted(UnmodelledRules(snapshot).shared(KARPENTER.name))]
+        unmodelled = UnmodelledRules(snapshot)
+        in_namespaces = defaultdict(list)
+        for pod in pods:
+            for name in unmodelled.shared(KARPENTER.name, pod.namespace):
+                in_namespaces[name].append(pod)
+        rules = sorted((in_namespaces | dict.fromkeys(unmodelled.shared(KARPENTER.name), pods)).items())
         for pool in self._pools:
             for name in names_on(pool):
                 users = [pod for pod in pods if pod.key in moved or self._may_use(pod, pool)]
@@ -79,6 +89,24 @@ class PoolRules:
         unedited = (pod for pod in pods if pod.key in launched and pod.key not in self._edited)
         if keys := tuple(pod.key for pod in unedited if self._spread_over_offers(pod) is not pod):
             yield VerdictCondition(cause=_SPREAD, pods=keys)
+        if self._only_copies and (
+            keys := tuple(pod.key for pod in pods if self._depends_on_other_offers(pod, pod.key in launched))
+        ):
+            yield VerdictCondition(cause=_OTHER_OFFERS, pods=keys)
+
+    def _depends_on_other_offers(self, pod: Pod, is_launched: bool) -> bool:
+        """Whether a pool's pod gets no node, or spreads over a domain that a pool names but no offer has."""
+        pools = [pool for pool in self._pools if pool.launches_nodes and self._may_use(pod, pool)]
+        if not is_launched:
+            return bool(pools) and not (pod.spec.node_name or self._may_fit_now(pod))
+        keys = {item.topology_key for item in pod.spec.topology_spread_constraints if item.is_hard}
+        return any(
+            _accepts(pod, {item.key: value})
+            for pool in pools
+            for item in pool.spec.template.spec.requirements
+            if item.key in keys and item.operator == "In"
+            for value in set(item.values) - self._offered[pool.name, item.key]
+        )
 
     @cached_property
     def _edited(self) -> dict[str, Pod]:

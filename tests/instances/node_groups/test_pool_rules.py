@@ -82,3 +82,25 @@ def test_node_overlay_is_in_the_headline_of_purchases(arguments, is_conditional)
     result = CliRunner().invoke(main, [*arguments.split(), "-"], input=json.dumps(objects))
     assert result.exit_code == 0, result.output
     assert ("conditional: not modelled: NodeOverlay" in " ".join(result.stdout.split())) == is_conditional
+
+
+@pytest.mark.parametrize(
+    "pending, zones, is_conditional",
+    [
+        (web(), "ab", True),
+        (web(), "a", False),
+        (pods("web", 3), "ab", False),
+        (pods("web", 1, nodeSelector={ZONE: "b"}), "ab", True),
+    ],
+)
+def test_zone_without_nodes_is_a_condition_without_a_catalogue(pending, zones, is_conditional):
+    existing = nodes({ZONE: "a", "karpenter.sh/nodepool": "general"}, a1x=1)
+    general = pool(requirements=[{"key": ZONE, "operator": "In", "values": list(zones)}])
+    result = kubestow.provision(snapshot_of([*existing, general, *pending]), workers=1)
+    assert ("--node-groups" in str(result.conditions)) == is_conditional
+
+
+@pytest.mark.parametrize("name, causes", [("default", ["not modelled: karpenter.sh/acme"]), ("other", [])])
+def test_unknown_key_of_a_namespace_applies_to_its_pods(name, causes):
+    namespace = obj("v1", "Namespace", name, {"annotations": {"karpenter.sh/acme": "on"}})
+    assert purchase(pool(), namespace, *pods("web", 1))[1] == causes
