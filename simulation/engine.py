@@ -185,8 +185,8 @@ class Simulation:
         """Delete an object through the component that is responsible for its kind."""
         from ..models.kubernetes.kinds import KINDS
 
-        model = KINDS[kind]
-        stored = self.world.objects.get(model, key) if issubclass(model, KubeObject) else None
+        model = KINDS.get(kind)
+        stored = self.world.objects.get(model, key) if model and issubclass(model, KubeObject) else None
         if stored is None:
             if not self._gangs.delete(kind, key):
                 self.world.record.write("Skipped", what=f"delete {kind} {key}: not found")

@@ -9,6 +9,7 @@ the snapshot with native pod groups for the gangs, and with the pods of the new 
 
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.custom import CustomResource
+from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
@@ -42,7 +43,7 @@ class TranslatedGangs:
 
     def put(self, item: CustomResource) -> None:
         """Add or replace a custom resource."""
-        self._custom[type(item), item.key] = item
+        self._custom[qualified_kind(item), item.key] = item
         self._controllers.operators.ended.discard((item.kind, item.key))
         self._changed(None, item)
 

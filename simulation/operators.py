@@ -6,6 +6,7 @@ As in the planners, a deleted pod is replaced by a copy, and the pods that resta
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.meta import KubeObject, ObjectMeta
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemons import belongs_to_node
@@ -21,14 +22,14 @@ if TYPE_CHECKING:
 
 
 class Operators:
-    """Replaces and restarts pods. `resources` has the current custom resources, by model and key."""
+    """Replaces and restarts pods. `resources` has the current custom resources, by kind and key."""
 
     def __init__(self, world: World, disruptions: Disruptions, owned: OwnedPods) -> None:
         self._world = world
         self._disruptions = disruptions
         self._owned = owned
-        self.resources: dict[tuple[type, str], CustomResource] = {
-            (type(item), item.key): item for item in world.scenario.snapshot.custom_resources
+        self.resources: dict[tuple[str, str], CustomResource] = {
+            (qualified_kind(item), item.key): item for item in world.scenario.snapshot.custom_resources
         }
         self.ended: set[WorkloadKey] = set()  # workloads that were deleted or have failed
         self._pods_by_scope: dict[str, dict[str, Pod]] = defaultdict(dict)

@@ -5,6 +5,7 @@ A *unit* is one copy of a workload's pods. It becomes a gang if its kind needs a
 A `kind_spec` is an entry in the table of known workload kinds, which says where their pods are described.
 """
 
+from collections import Counter
 from collections.abc import Container, Iterator
 from dataclasses import replace
 from itertools import chain
@@ -54,7 +55,12 @@ def create_pods(translation: Translation) -> None:
             for claim in shared_claims(item, pod_set).values():
                 claims.setdefault(claim.key, claim)
     translation.snapshot = replace(snapshot, persistent_volume_claims=tuple(claims.values()))
-    translation.create(demand for item in waiting for demand in _demands(translation, item, table, claims))
+    key_counts = Counter(item.key for item in chain(workloads, snapshot.jobs))
+    translation.create(
+        demand
+        for item in waiting
+        for demand in _demands(translation, item, table, claims, shares_name=key_counts[item.key] > 1)
+    )
 
 
 def translate(translation: Translation) -> None:
@@ -140,9 +146,14 @@ def _is_waiting(item: CustomWorkload) -> bool:
 
 
 def _demands(
-    translation: Translation, item: CustomWorkload, table: KindTable, claim_keys: Container[str]
+    translation: Translation,
+    item: CustomWorkload,
+    table: KindTable,
+    claim_keys: Container[str],
+    *,
+    shares_name: bool,
 ) -> Iterator[PodDemand]:
-    """Yield the pods to create for a workload."""
+    """Yield the pods to create for a workload; `shares_name` says that one of another kind has its name."""
     kind_spec = table.row(item.kind, item.api_version)
     # `reduced_pod_sets` are the pod sets of one unit, in the form that is common to all kinds.
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
@@ -164,7 +175,8 @@ def _demands(
             if gates := annotation_or_label(item, kueue.GATED_BY):
                 annotations[kueue.GATED_BY] = gates
             if kueue.QUEUE in inherited:
-                labels |= {kueue.GROUP_NAME: unit, kueue.POD_SET: pod_set.name}
+                group = f"{item.kind.lower()}-{unit}" if shares_name else unit
+                labels |= {kueue.GROUP_NAME: group, kueue.POD_SET: pod_set.name}
                 if annotation_or_label(pod_set.template, kueue.SLICE_LEVEL):
                     size = annotation_or_label(pod_set.template, kueue.SLICE_SIZE) or str(pod_set.slice_size)
                     annotations[kueue.SLICE_SIZE] = size

@@ -20,7 +20,8 @@ from ...models.inputs.scenario import (
     TimedEvent,
     Zone,
 )
-from ...models.kubernetes.kinds import KINDS
+from ...models.kubernetes.custom_workloads import CustomWorkload
+from ...models.kubernetes.kinds import KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
@@ -64,7 +65,7 @@ def _put(section: Section, groups: set[str]) -> Action:
 
 
 def _delete(section: Section, groups: set[str]) -> Action:
-    kind, key = _reference(section, "delete", tuple(KINDS))
+    kind, key = _reference(section, "delete", tuple(_MODELS))
     return Delete(kind, key)
 
 
@@ -146,9 +147,9 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
     text = section.text(field)
     kind, _, key = text.partition(" ")
     key = key.strip()
-    if kind in KINDS and kind not in kinds:
+    if kind in _MODELS and kind not in kinds:
         raise section.error(field, f"is for {', '.join(kinds)}, not for a {kind}")
-    model = KINDS.get(kind)
+    model = _MODELS.get(kind)
     if model is None or not issubclass(model, KubeObject) or not key:
         raise section.error(field, f"must name an object (such as {kinds[0]} default/web), not {text!r}")
     if model.namespaced and "/" not in key:
@@ -156,6 +157,7 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
     return kind, key
 
 
+_MODELS: Final = KINDS | {kind: CustomWorkload for kind, _ in OPERATOR_KINDS if kind not in KINDS}
 _ACTIONS: Final[dict[str, Callable[[Section, set[str]], Action]]] = {
     "add": _put,
     "delete": _delete,

@@ -1,7 +1,7 @@
 """Find the objects that govern a pod: its controllers, groups, queues and claims, and theirs in turn."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from ..kubernetes import coscheduling, kai, kueue, volcano
@@ -34,13 +34,13 @@ _NAMING_KEYS: Final[dict[str, type[KubeObject]]] = {
 class References:
     """The references among some objects of a snapshot."""
 
-    def __init__(self, snapshot: Snapshot, objects: Iterable[KubeObject]) -> None:
+    def __init__(self, snapshot: Snapshot, objects: Sequence[KubeObject]) -> None:
         self._owners = Owners(snapshot)
         self._kinds = KindTable(snapshot.custom_resources)
         self._by_model = {(type(item), item.key): item for item in objects}
-        self._by_kind = {(item.kind, item.key): item for item in self._by_model.values()}
+        self._by_kind = {(item.kind, item.key): item for item in objects}
         self._workloads_by_owner: dict[tuple[str, str], list[KubeObject]] = defaultdict(list)
-        for item in self._by_model.values():
+        for item in objects:
             if isinstance(item, kueue.KueueWorkload):
                 for owner in item.metadata.owner_references:
                     self._workloads_by_owner[owner.kind, f"{item.namespace}/{owner.name}"].append(item)

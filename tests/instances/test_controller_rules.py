@@ -288,3 +288,16 @@ def test_simulation_of_dependent_jobs_is_conditional(tmp_path):
     [condition] = result.conditions
     assert "dependsOn" in condition.cause
     assert "3 pods scheduled" in str(result)
+
+
+def test_kueue_admits_workloads_of_one_name_separately():
+    workers = {"Worker": {"replicas": 3, "template": template()}}
+    workloads = [
+        job_set(replicated_job("a", 2)),
+        obj("kubeflow.org/v1", "PyTorchJob", "acme", pytorchReplicaSpecs=workers),
+    ]
+    queues = quota_queue(2)
+    [name] = (item["metadata"]["name"] for item in queues if item["kind"] == "LocalQueue")
+    for item in workloads:
+        item["metadata"]["labels"] = {"kueue.x-k8s.io/queue-name": name}
+    assert len(kubestow.greedy(snapshot_of([*nodes(a1x=9), *queues, *workloads])).placed) == 2

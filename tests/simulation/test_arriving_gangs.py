@@ -4,7 +4,21 @@ import json
 from dataclasses import replace
 
 import pytest
-from support.builders.ecosystem import BLOCK, RACK, job, nodes, obj, pod_set, pods, queue, template, workload
+from support.builders.ecosystem import (
+    BLOCK,
+    RACK,
+    job,
+    job_set,
+    leader_set,
+    nodes,
+    obj,
+    pod_set,
+    pods,
+    queue,
+    replicated_job,
+    template,
+    workload,
+)
 from support.generators.quotas import ANY_FLAVOR, cluster_queue, kueue_job
 from support.runners.simulation import Run, scenario
 
@@ -76,3 +90,9 @@ def test_initial_note_without_pod_count_is_not_reported_as_new(tmp_path):
         translate=lambda snapshot, arrived: replace(snapshot, notes=("plain", "counted (2 pods)", "new")),
     )
     assert Run(with_notes).record.notes == ["new"]
+
+
+def test_workloads_of_one_name_arrive_and_are_deleted_separately(bindings):
+    both = [job_set(replicated_job("a", 3)), leader_set(2)]
+    bound = bindings(nodes(a1x=5), {"add": both}, {"add": pods("p", 5)}, {"delete": "JobSet acme"})
+    assert [minute for minute, _ in bound] == [1] * 5 + [3] * 3

@@ -193,3 +193,11 @@ def check_condition(command, document):
     text = output()
     assert "conditional" in "".join(text.splitlines()[:2])  # a long headline wraps
     return text
+
+
+@pytest.mark.parametrize("marked", [0, 1])
+def test_workloads_of_one_name_keep_their_own_conditions(marked):
+    workloads = [job_set(replicated_job("a", 2)), leader_set(3)]
+    assert workloads[0]["metadata"]["name"] == workloads[1]["metadata"]["name"]
+    workloads[marked]["spec"]["ceiling"] = 1
+    assert list(causes(workloads).values()) == [2 + marked]
