@@ -105,12 +105,16 @@ class PriceTranslator:
         for position, name in tiers_above:
             places_every_feasible_pod = costs_above[position - 1] <= self._program.unavoidable_cost[position]
             if places_every_feasible_pod:
-                result[name] = max([result[name], *self._multipliers_that_force_placement(name, pod_values)])
+                result[name] = max(
+                    [result[name], *self._multipliers_that_force_placement(name, pod_values, result)]
+                )
         for pods, value in zip(self._verifier.model.classes, pod_values, strict=True):
             result[f"pod[{self._cluster.pods[pods[0]].key}]"] += value
         return result
 
-    def _multipliers_that_force_placement(self, tier: str, pod_values: Sequence[float]) -> Iterator[float]:
+    def _multipliers_that_force_placement(
+        self, tier: str, pod_values: Sequence[float], multipliers: Mapping[str, float]
+    ) -> Iterator[float]:
         """Yield, for each class, the multiplier that `tier` needs so that the verifier accepts its value.
 
         `tier` is above the one to certify, and `pod_values` has the solver's price of one pod of each class.
@@ -122,6 +126,11 @@ class PriceTranslator:
         """
         for cls, gain in self._verifier.model.gains.get(tier, {}).items():
             yield _OUTWEIGH_FACTOR * pod_values[cls] / gain
+        # Likewise, the solver requires the gangs that such a tier counts to start.
+        for gang in weights_of(self._cluster).gangs:
+            if gang.tier == tier:
+                row = f"gang[{self._cluster.pods[gang.members[0]].key}]"
+                yield _OUTWEIGH_FACTOR * multipliers.get(row, 0) * gang.needed
 
     def _rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
         """Yield the verifier's row names and multipliers for the solver's rows under one label."""

@@ -20,8 +20,9 @@ def midsize(monkeypatch):
     return importlib.import_module("benchmarks.midsize")
 
 
+# The first 13 each lead with another constraint family. In 560, a tier that counts gangs has no slack.
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", range(13))  # each leads with another constraint family
+@pytest.mark.parametrize("seed", [*range(13), 560])
 def test_no_plan_beats_a_bound(midsize, seed):
     snapshot, planted = midsize.rounds.midsize_round(seed)
     assert planted.placed

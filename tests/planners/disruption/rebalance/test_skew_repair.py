@@ -91,14 +91,14 @@ def test_descent_moves_a_pod_after_the_pod_that_its_affinity_needs(key, repelled
 
 
 @pytest.mark.slow
-def test_a_large_cluster_is_repaired_and_proven_without_a_model():
+def test_a_large_cluster_is_repaired_and_proven_by_counting():
     nodes = [node(f"{zone}{k}", zone=zone, cpu="32") for zone in "abc" for k in range(20)]
     node_names = [[f"{zone}{(app + k) % 20}" for zone in "ab" for k in range(3)] for app in range(60)]
     pods = [each for app in range(60) for each in replicas(f"app{app}", node_names[app], "zone", "hostname")]
     answer = rebalance(cluster(*nodes, *pods), MoveRequest(goal="skew"), OPTIONS)
     # Each of the 60 apps has 3 + 3 + 0 replicas in the zones, and needs 2 moves to reach 2 + 2 + 2.
     assert [(tier.value, tier.proven) for tier in answer.optimal.tiers] == [(0, True), (120, True)]
-    assert answer.stats.variables == 0
+    assert {method.name for method in answer.stats.methods} <= {"skew repair", "second opinion"}
 
 
 @pytest.mark.parametrize("seed", range(few_or_all(25, 400)))
