@@ -158,5 +158,5 @@ def test_missing_workload_controllers_are_noted(tmp_path):
     note, release = (line for line in result.stderr.splitlines() if "note" in line)
     assert "the input names no release" in release
     assert note.startswith(
-        "kubestow: note: s: 1 pod depends on ReplicaSets, of which the input has none, so deleted"
+        "kubestow: note: s: 1 pod depends on ReplicaSets, of which the input has none, so their templates"
     )

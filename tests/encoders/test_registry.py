@@ -76,7 +76,8 @@ ALLOWED_IMPORTS = {
     ("solver.arrays.capacities", "encoders.volume_binding"): "the local volumes that claims compete for",
     ("solver.arrays.model", "encoders.inter_pod_affinity"): "the classes that can never bind",
     ("solver.arrays.costs", "encoders.eviction"): "the budgets that can bind",
-    ("framework.certificates.export", "encoders.eviction"): "the budgets that can bind",
+    ("solver.proofs.known_rules", "encoders.inter_pod_affinity"): "the verifier lacks deadlocked classes",
+    ("solver.proofs.export", "encoders.eviction"): "the budgets that can bind",
     ("solver.arrays.counters", "encoders.topology_spread"): "groups pods by spread constraint",
     (
         "planners.capacity.provision.sample",

@@ -22,6 +22,7 @@ from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.engines.dask_engine import require_dask
 from kubestow.solver.engines.engine import InProcess, Processes, engine_for
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.bound import tiers_of
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.studies.batch import study
 
@@ -161,7 +162,8 @@ def search_result(snapshot, options):
     cluster = build_cluster(snapshot)
     greedy, _ = greedy_outcome(cluster)
     result = search_round(cluster, greedy, options, None, monotonic(), min_weight=1)
-    return result.best, result.bounds, result.variables
+    bounds = {tier.name: (tier.bound, tier.proven) for tier in tiers_of(result.valuation, result.bounds)}
+    return result.best, bounds, result.variables
 
 
 @pytest.fixture(scope="module")

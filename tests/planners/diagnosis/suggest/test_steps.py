@@ -266,6 +266,7 @@ def test_kept_pods_come_first_and_are_never_evicted():
     plan = solve(snapshot, OPTIONS)
     assert (plan.placed(), plan.evictions) == ({"default/low": "n"}, ())
     assert plan.tiers[0].model_dump() == {
+        "proof": "counted",
         "name": "kept",
         "sense": "max",
         "value": 1,
