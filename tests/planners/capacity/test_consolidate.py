@@ -281,7 +281,12 @@ def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch
     assert best <= costs_of(answer.optimal) <= costs_of(answer.heuristic)
     bounds = [tier.model_copy(update={"value": tier.bound}) for tier in answer.optimal.tiers]
     assert costs_of(answer.optimal.model_copy(update={"tiers": bounds})) <= best
-    assert {method.name for method in answer.methods} <= {"aggregate relaxation", "moves", "second opinion"}
+    assert {method.name for method in answer.methods} <= {
+        "aggregate relaxation",
+        "provisioning",
+        "moves",
+        "second opinion",
+    }
 
 
 @pytest.mark.parametrize("is_solved, status", [(True, "OPTIMAL"), (False, "FEASIBLE")])
