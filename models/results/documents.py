@@ -376,6 +376,8 @@ class WhyAnswer(DocumentModel):
     evicted, spared : list of str
         The pods that only the forced plan evicts, and those that only the optimal plan evicts. If the answer
         is "placeable", `evicted` has the victims of the plan that was found.
+    custom_constraints : list of str
+        Those that reject the subject in the optimal plan, or a pod of `left_out` in the forced plan.
     evidence, best_evidence : PlanEvidence
         The plan that places the subject, and the optimal plan if that is another.
     core, proof
@@ -403,6 +405,7 @@ class WhyAnswer(DocumentModel):
     left_out: list[str] | None = None
     evicted: list[str] | None = None
     spared: list[str] | None = None
+    custom_constraints: list[str] | None = None
     evidence: PlanEvidence | None = None
     best_evidence: PlanEvidence | None = None
     core: list[CoreRule] | None = None

@@ -132,6 +132,8 @@ def _placed_report(document: Mapping[str, Any]) -> list[RenderableType]:
 def _at_a_cost_report(document: Mapping[str, Any]) -> list[RenderableType]:
     lines: list[RenderableType] = [Text(_displaced_text(document), "bold")]
     lines.append(Text(_cost_text(document["status"], document["tier"])))
+    if custom := document.get("customConstraints"):
+        lines.append(Text(f"Custom constraints involved: {listed(custom)}."))
     nodes = sorted(set(document["placed"].values()))
     lines.append(Text(f"It would be on {listed(nodes, 4)}."))
     return lines

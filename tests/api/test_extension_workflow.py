@@ -64,6 +64,17 @@ def test_why_names_the_rule_and_check_confirms_it():
     assert ks.check(answer).holds
 
 
+@pytest.mark.parametrize("app, cpu, named", [("database", "1", True), ("web", "3", False)])
+def test_why_names_the_rule_behind_a_cost(app, cpu, named):
+    third = ks.pod("third").label(app=app).req(cpu=cpu)
+    with power_feed():
+        cluster = ks.cluster(EXAMPLE.nodes[0], EXAMPLE.database.priority(5).times(2), third)
+        answer = ks.why(cluster, "third", workers=1)
+    assert answer.document["answer"] == "atACost"
+    assert ("involved: PowerFeed" in str(answer)) == named
+    assert ks.check(answer).holds
+
+
 def test_why_considers_pods_that_free_a_custom_rule():
     running = EXAMPLE.database.on("n-0").times(2)
     third = (

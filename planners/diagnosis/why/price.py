@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ....models.extensions import ACTIVE
 from ....models.tiers import ASKED
 from ....solver.api import solve_both, solve_round
 from .evidence import evidence_of, placement_fields
@@ -114,7 +115,12 @@ def _cost(
 ) -> dict[str, Any]:
     """Compare the best plan with the forced one; tier k is the first that differs, or None for a tie."""
     best_placed, placed = best.placed(), forced.placed()
+    exchanged = keys | (best_placed.keys() - placed.keys())
+    pending = (item for plan in (best, forced) for item in plan.unschedulable if item.pod in exchanged)
+    rejectors = {name for item in pending for name in item.blocked_by}
+    custom = [each.name for each in ACTIVE if each.kind == "constraint" and each.name in rejectors]
     return {
+        **({"customConstraints": custom} if custom else {}),
         "status": best.status if best.status == forced.status else "FEASIBLE",
         "tier": None if k is None else placement_cost_at_tier(tiers, k),
         "placed": {pod: node for pod, node in placed.items() if pod in keys},
