@@ -1,6 +1,5 @@
 """Reading manifests from tar and zip archives, without extracting anything to disk."""
 
-import gzip
 import io
 import stat
 import tarfile
@@ -12,11 +11,10 @@ from pathlib import PurePosixPath
 from typing import IO, Final, cast
 
 from ...models.errors import InputError
-from .compression import GZIP, MAX_UNPACKED, unpack, unpacked_limit
+from .compression import MAX_UNPACKED, DamagedDataError, Unpacker, uncompressed_name, unpack
 
 _ZIP: Final = (b"PK\x03\x04", b"PK\x05\x06")
 _TAR_MAGIC: Final = slice(257, 263)
-_WITH_GZIP_HEADER: Final = zlib.MAX_WBITS | 16  # zlib's `wbits` for the gzip format
 _CHUNK: Final = 1 << 16
 _DAMAGED: Final = (tarfile.TarError, zipfile.BadZipFile, zlib.error, EOFError, OSError, ValueError)
 
@@ -30,19 +28,19 @@ class _TooLargeError(OverflowError):
 
 def is_manifest_name(name: str) -> bool:
     """Whether a file in a folder or archive is read."""
-    return name.lower().removesuffix(".gz").endswith((".yaml", ".yml", ".json"))
+    return uncompressed_name(name).endswith((".yaml", ".yml", ".json"))
 
 
 def is_archive(stream: IO[bytes]) -> bool:
-    """Whether a seekable stream holds a zip, tar or gzipped tar archive."""
-    head = _head(stream)
-    if head.startswith(_ZIP):
+    """Whether a seekable stream holds a zip, tar or compressed tar archive."""
+    if _head(stream).startswith(_ZIP):
         return True
-    if head.startswith(GZIP):
-        try:
-            head = zlib.decompressobj(_WITH_GZIP_HEADER).decompress(head, tarfile.BLOCKSIZE)
-        except zlib.error:
-            return False
+    try:
+        head = Unpacker("", stream).read(tarfile.BLOCKSIZE)
+    except InputError:  # `unpack` reports it
+        return False
+    finally:
+        stream.seek(0)
     # A text file could have "ustar " at that offset by chance, but not the NULs that pad a tar header.
     is_binary = b"\0" in head[: _TAR_MAGIC.start]
     return is_binary and head[_TAR_MAGIC] in (b"ustar\0", b"ustar ")
@@ -56,10 +54,12 @@ def read_archive(name: str, stream: IO[bytes]) -> Iterator[tuple[str, bytes]]:
     InputError
         If the archive is damaged, encrypted, too large or without manifests.
     """
-    limit = unpacked_limit(stream.seek(0, io.SEEK_END))
+    packed_size = stream.seek(0, io.SEEK_END)
+    source = Unpacker(name, stream)
+    limit = source.limit(packed_size)
     remaining = min(limit, MAX_UNPACKED)
     contents: dict[PurePosixPath, bytes] = {}
-    members = _zip_members(stream) if _head(stream).startswith(_ZIP) else _tar_members(stream, limit)
+    members = _zip_members(stream) if _head(stream).startswith(_ZIP) else _tar_members(source, limit)
     try:
         for member, size, open_member in members:
             path = PurePosixPath(member.replace("\\", "/"))
@@ -100,8 +100,7 @@ def _zip_members(stream: IO[bytes]) -> _Members:
                 yield info.filename, info.file_size, partial(archive.open, info)
 
 
-def _tar_members(stream: IO[bytes], limit: int) -> _Members:
-    source = gzip.GzipFile(fileobj=stream, mode="rb") if _head(stream).startswith(GZIP) else stream
+def _tar_members(source: Unpacker, limit: int) -> _Members:
     limited = cast("IO[bytes]", _LimitedReader(source.read, limit))
     with tarfile.open(fileobj=limited, mode="r|") as archive:
         for info in archive:
@@ -110,7 +109,7 @@ def _tar_members(stream: IO[bytes], limit: int) -> _Members:
             if info.isfile():
                 yield info.name, info.size, partial(archive.extractfile, info)
         # tarfile takes a bad header for the end. A complete archive ends in zeros; reading them also
-        # verifies the gzip checksum.
+        # verifies the checksum of the compression.
         rest = iter(partial(archive.fileobj.read, _CHUNK), b"")
         has_data = [any(chunk) for chunk in rest]
         if not has_data or any(has_data):
@@ -125,7 +124,10 @@ class _LimitedReader:
 
     def read(self, size: int) -> bytes:
         """Return the next bytes."""
-        data = self._read(size)
+        try:
+            data = self._read(size)
+        except DamagedDataError:
+            raise tarfile.ReadError from None
         self._remaining -= len(data)
         if self._remaining < 0:
             raise _TooLargeError

@@ -8,6 +8,7 @@ from typing import Any
 
 from ...models.errors import InputError
 from ...models.progress import ProgressListener, ignore_progress
+from .compression import uncompressed_name
 from .files import read_file
 from .json_text import read_json_documents
 from .yaml_text import read_yaml
@@ -36,7 +37,7 @@ def read_documents(
     try:
         documents = read_json_documents(file, content, in_slices=in_slices)
     except InputError as json_error:
-        if file.lower().removesuffix(".gz").endswith(".json") and not _SEPARATOR.search(content):
+        if uncompressed_name(file).endswith(".json") and not _SEPARATOR.search(content):
             raise
         try:
             documents = list(read_yaml(file, content, listener))

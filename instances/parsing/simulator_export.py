@@ -27,6 +27,9 @@ _KINDS: Final = {
 }
 _CONFIGURATION: Final = "schedulerConfig"
 _CONFIGURATION_KIND: Final = ("kubescheduler.config.k8s.io/v1", "KubeSchedulerConfiguration")
+_REMOVED_PLUGINS: Final = ("EBSLimits", "GCEPDLimits", "AzureDiskLimits", "CinderLimits")
+"""Former default plugins, whose volumes NodeVolumeLimits now counts (kubernetes/kubernetes#124003)."""
+_REMOVED_FIELDS: Final = ("healthzBindAddress", "metricsBindAddress")
 
 
 def unwrap_export(file: str, document: Any) -> Any:
@@ -50,8 +53,18 @@ def unwrap_export(file: str, document: Any) -> Any:
             raise InputError(file, "", field, "must be a list, as kube-scheduler-simulator exports it")
         items += [_typed(version, kind, item) for item in listed]
     if document.get(_CONFIGURATION) is not None:
-        items.append(_typed(*_CONFIGURATION_KIND, document[_CONFIGURATION]))
+        items.append(_typed(*_CONFIGURATION_KIND, _without_removed(document[_CONFIGURATION])))
     return {"apiVersion": "v1", "kind": "List", "items": items}
+
+
+def _without_removed(value: Any, depth: int = 6) -> Any:
+    """Drop the defaults of older releases from a configuration, down to its lists of plugins."""
+    if depth >= 0 and isinstance(value, dict):
+        return {k: _without_removed(v, depth - 1) for k, v in value.items() if k not in _REMOVED_FIELDS}
+    if depth >= 0 and isinstance(value, list):
+        current = (v for v in value if not (isinstance(v, dict) and v.get("name") in _REMOVED_PLUGINS))
+        return [_without_removed(item, depth - 1) for item in current]
+    return value
 
 
 def _typed(version: str, kind: str, item: Any) -> Any:

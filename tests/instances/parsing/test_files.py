@@ -1,8 +1,11 @@
 """Which files of a folder are read, and limits on their size."""
 
+import bz2
 import gzip
 import json
+import lzma
 import os
+import tarfile
 
 import pytest
 from hypothesis import given
@@ -122,6 +125,34 @@ def test_large_gzip_file_is_accepted_up_to_limit(monkeypatch):
     monkeypatch.setattr(compression, "MAX_UNPACKED", 5000)
     with pytest.raises(InputError, match="gzip data is too large"):
         files.unpack("f", gzip.compress(text))
+
+
+COMPRESSORS = {"gz": gzip, "xz": lzma, "bz2": bz2}
+
+
+@pytest.mark.parametrize("suffix", COMPRESSORS)
+def test_compressed_files_are_read_in_folders_and_archives(tmp_path, suffix):
+    folder, packed = tmp_path / "dump", tmp_path / f"dump.tar.{suffix}"
+    folder.mkdir()
+    (folder / f"a.yaml.{suffix}").write_bytes(COMPRESSORS[suffix].compress(b"a: b"))
+    with tarfile.open(packed, f"w:{suffix}") as archive:
+        archive.add(folder, "dump")
+    assert [content for _, content in read_files([folder, packed])] == [b"a: b"] * 2
+    packed.write_bytes(packed.read_bytes()[:-5])
+    with pytest.raises(InputError, match="damaged"):
+        list(read_files([packed]))
+
+
+@pytest.mark.parametrize("module", [lzma, bz2])
+def test_xz_and_bzip2_have_a_size_limit(monkeypatch, module):
+    monkeypatch.setattr(compression, "_ALWAYS_ALLOWED", 1000)
+    with pytest.raises(InputError, match="data is too large"):
+        files.unpack("f", module.compress(bytes(2**20)))
+
+
+def test_unsupported_compression_is_named():
+    with pytest.raises(InputError, match=r"Zstandard data.*unpack it first"):
+        files.unpack("f", b"\x28\xb5\x2f\xfd\0")
 
 
 # Aliases.

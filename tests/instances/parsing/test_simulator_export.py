@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kubestow.framework.build import build_cluster
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import InputError
 
@@ -66,6 +67,16 @@ def test_every_kind_is_read():
     assert snapshot.pods[0].spec.priority == 100
     assert snapshot.configuration is not None
     assert not snapshot.notes
+
+
+@pytest.mark.parametrize("point", ["filter", "multiPoint"])
+def test_older_export_with_removed_plugins_loads(point):
+    names = ["EBSLimits", "GCEPDLimits", "NodeVolumeLimits", "AzureDiskLimits", "CinderLimits"]
+    plugins = {point: {"enabled": [{"name": name} for name in names]}, "permit": {}}
+    profile = {"schedulerName": "default-scheduler", "plugins": plugins}
+    snapshot = load(EXPORT | {"schedulerConfig": {"healthzBindAddress": "", "profiles": [profile]}})
+    assert not snapshot.notes
+    assert "default-scheduler" in build_cluster(snapshot).profiles
 
 
 def test_null_sections_are_empty():
