@@ -18,7 +18,7 @@ from ..dra.capacity import capacities
 from ..dra.extended import device_backed_resources, nodes_with_allocatable
 from ..dra.index import DeviceIndex, device_index
 from ..dra.pod_claims import UnusableClaimError
-from ..index.ports import conflict
+from ..index.ports import ANY_ADDRESS, conflict
 from ..plugins.node_resources_fit import resource_demand
 from ..state.state import State
 from ..volumes.attachments import UNLIMITED, attachments_of
@@ -106,7 +106,8 @@ def _ports(cluster: Cluster) -> Iterator[Dimension]:
     holders = [i for i in cluster.bound if pods[i].ports]
     for port in sorted({port for i in requesters for port in pods[i].ports}):
         free, amount = _zeros(cluster.n_nodes) + 1, _zeros(len(pods))
-        amount[requesters] = [port in pods[i].ports for i in requesters]
+        overlapping = {port, port._replace(ip=ANY_ADDRESS)}
+        amount[requesters] = [not overlapping.isdisjoint(pods[i].ports) for i in requesters]
         for i in holders:
             amount[i] = conflict([port], pods[i].ports)
             free[pods[i].initial_node] -= amount[i]

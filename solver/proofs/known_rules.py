@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...encoders.inter_pod_affinity import deadlocked_classes
-from ...framework.volumes.claims import claims_of
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..node_relaxation.cards import relaxed_shares
 from ..node_relaxation.tier_program import TierProgram
@@ -46,10 +45,6 @@ def uses_unknown_rule(
     relevant = [c for j in np.flatnonzero(tier_program.is_relevant) for c in program.classes[j]]
     if deadlocked_classes(problem):
         return True
-    if problem.state.volumes is not None:  # the verifier may count fewer of a pod's volumes
-        claims = claims_of(problem.cluster)
-        if any(claims.of(problem.classes[c].pod) is not None for c in relevant):
-            return True
     if dual_bound is None:
         return False
     if any(shares.n_cards[relevant].any() for shares in relaxed_shares(model)):  # dimensions from an LP

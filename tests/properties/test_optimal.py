@@ -103,6 +103,7 @@ SWEEPS = [
     *((generator, DEFAULT, seeds(few=3, full=58, first=2)[::2]) for generator in WEIGHTED),
     *((generator, AS_LARGE, seeds(few=4, full=59, first=1)[::2]) for generator in WEIGHTED),
     *((generator, AS_LARGE_METERED, seeds(few=3, full=200, first=50000)) for generator in TINY),
+    (tiny_volumes, AS_LARGE_METERED, [50088]),  # a host port on all addresses, and on one
     (tiny, THREE_WORKERS, seeds(few=15, full=40)),
     *((tiny, configuration, seeds(few=25, full=120)) for configuration in PREFERENCES),
     *((tiny_wholes, configuration, range(30, 38)) for configuration in PREFERENCES),
