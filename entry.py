@@ -51,6 +51,9 @@ def _handle_signals() -> None:
 
 
 def _run(command: Callable[[], object]) -> None:
+    from kubestow.commands.lazy_pandas import defer_pandas
+
+    defer_pandas()
     gc.set_threshold(20_000, 10, 20)  # by default, collections take a tenth of the time on a large cluster
     try:
         if signal.getsignal(signal.SIGINT) is _stop:

@@ -35,7 +35,7 @@ ALLOWED_IMPORTS = {
     },
     "commands": {*PACKAGES, "__init__"},
     "cli": {*PACKAGES, "__init__"},
-    "entry": {"cli"},
+    "entry": {"cli", "commands"},
     "__main__": {"entry"},
     "__init__": {"api", "models", "_aliases"},
     "_aliases": set(),

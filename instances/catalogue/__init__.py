@@ -90,7 +90,8 @@ class Entry(_Model):
 @cache
 def _index() -> dict[str, Entry]:
     text = files(__package__).joinpath("index.yaml").read_text(encoding="utf-8")
-    entries = [Entry.model_validate(entry) for entry in yaml.safe_load(text)["instances"]]
+    loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+    entries = [Entry.model_validate(entry) for entry in yaml.load(text, loader)["instances"]]
     return {entry.name: entry for entry in entries}
 
 
