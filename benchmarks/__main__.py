@@ -6,11 +6,13 @@
 import argparse
 import os
 import sys
+from pathlib import Path
 
 from kubestow.solver.failures import STRICT_ENV_VAR
 
 from . import load_all, page
 from .gate import command as gate
+from .loading import compare_checkouts
 from .registry import BenchSpec, Row
 from .runner import run, stored_rows_in_order
 
@@ -21,6 +23,10 @@ def main() -> None:
     os.environ[STRICT_ENV_VAR] = "1"
     specs = load_all()
     options = _parse_arguments(specs)
+    if options.against:
+        for line in compare_checkouts(options.against, options.instance, quick=options.quick):
+            print(line, flush=True)
+        return
     for name in options.names or specs:
         print(f"{name}: {specs[name].title}", flush=True)
         if not options.list:
@@ -35,7 +41,13 @@ def _parse_arguments(specs: dict[str, BenchSpec]) -> argparse.Namespace:
     parser.add_argument("--resume", action="store_true", help="reuse the rows of an earlier run")
     parser.add_argument("--kept", action="store_true", help="print the stored results without measuring")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
+    parser.add_argument("--against", type=Path, metavar="DIR", help="loading: compare with DIR/kubestow")
+    parser.add_argument("--instance", metavar="FILE", help="with --against: the large cluster")
     options = parser.parse_args()
+    if (options.against or options.instance) and not (options.against and options.names == ["loading"]):
+        parser.error("to compare checkouts, write: loading --against DIR [--instance FILE]")
+    if options.against and not (options.against / "kubestow" / "__init__.py").is_file():
+        parser.error(f"--against: {options.against} has no checkout named kubestow; pass its parent")
     unknown = [name for name in options.names if name not in specs]
     if unknown:
         parser.error(f"no benchmark {unknown[0]!r}; there are {', '.join(specs)}")

@@ -113,3 +113,14 @@ def test_tables_name_version_and_cpu(benchmarks, tmp_path):
     assert page.cpu_model(tmp_path / "cpuinfo") == "Example 9000"
     assert f"kubestow {kubestow.__version__}," in page.environment_summary()
     assert page.cpu_model() in page.environment_summary()
+
+
+@pytest.mark.slow
+def test_loading_comparison_runs_the_other_checkout(benchmarks, tmp_path):
+    package, log = tmp_path / "kubestow", tmp_path / "log"
+    package.mkdir()
+    (package / "__init__.py").touch()
+    (package / "__main__.py").write_text(f"import sys; print(sys.argv[1], file=open({str(log)!r}, 'a'))")
+    lines = list(importlib.import_module("benchmarks.loading").compare_checkouts(tmp_path, None, quick=True))
+    assert log.read_text().split() == ["solve", "solve"]
+    assert [line.split(", ")[1].partition(":")[0] for line in lines] == ["wall s", "CPU s", "MiB"] * 2
