@@ -39,7 +39,7 @@ from .devices.build import device_problem
 from .problem import PodClass, Problem, VictimClass, by_node
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterable
+    from collections.abc import Callable, Hashable
 
     from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
@@ -244,11 +244,13 @@ def _preemptible_classes(
     unevictable_groups = _unevictable_groups(cluster, reach, protected)
     claims = _reserved_claims(state)
     pods_by_key: dict[_VictimKey, list[int]] = {}
+    node_of, evicts_below = state.node_of.tolist(), reach.evicts_below.tolist()
+    has_custom_tiers = bool(custom_tiers(cluster))
     for number, i in enumerate(cluster.bound):
         if number % _PODS_PER_REPORT == 0:
             listener("finding victims: pods", number, len(cluster.bound))
         info = cluster.pods[i]
-        node = int(state.node_of[i])
+        node = node_of[i]
         group = unit_group(cluster, i)
         min_evictor_priority = min_preemptor_priority(cluster, i)
         if group is not None:
@@ -259,7 +261,7 @@ def _preemptible_classes(
             # A job queue limits only whom its pods evict, not which terminating pods they wait for. So
             # `evicts_below` may be too low for a terminating pod, which stays a candidate to be safe.
             may_be_awaited = info.terminating and reach.queue_limited[node]
-            is_evictable = min_evictor_priority <= reach.evicts_below[node] or may_be_awaited
+            is_evictable = min_evictor_priority <= evicts_below[node] or may_be_awaited
         if not is_evictable or (protected is not None and protected[i]):
             continue
         charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
@@ -272,7 +274,7 @@ def _preemptible_classes(
             bool(occupying_pods(cluster)[i]),
             min_evictor_priority,
             claims.get(i, ()),
-            _tier_traits(cluster, i),
+            has_custom_tiers and _tier_traits(cluster, i),
         )
         pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
     return _victim_classes(cluster, pods_by_key)
@@ -318,19 +320,20 @@ def _victim_classes(cluster: Cluster, pods_by_key: dict[_VictimKey, list[int]]) 
     )
 
 
-def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: Iterable[int]) -> VictimClass:
+def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: list[int]) -> VictimClass:
     """Build the class of the running pods that share `key`, listing the most recently started pod first."""
-    infos = [cluster.pods[i] for i in pods]
-    infos.sort(key=lambda p: (p.start, p.index), reverse=True)
+    if len(pods) > 1:
+        pods = sorted(pods, key=lambda i: (cluster.pods[i].start, i), reverse=True)
+    first = cluster.pods[pods[0]]
     return VictimClass(
         index=index,
         node=key.node,
-        pods=tuple(p.index for p in infos),
-        priority=infos[0].priority,
-        min_preemptor_priority=min_preemptor_priority(cluster, infos[0].index),
-        usage=cluster.usage[infos[0].index],
-        terminating=infos[0].terminating,
-        min_priority_to_violate_pdb=infos[0].min_priority_to_violate_pdb,
+        pods=tuple(pods),
+        priority=first.priority,
+        min_preemptor_priority=min_preemptor_priority(cluster, first.index),
+        usage=cluster.usage[first.index],
+        terminating=first.terminating,
+        min_priority_to_violate_pdb=first.min_priority_to_violate_pdb,
         pdb_indices=key.charged_pdbs,
         unit=key.atomic_group,
     )

@@ -240,8 +240,10 @@ class Problem:
     def max_free(self) -> Ints:
         """Each node's free capacity once every possible victim has left, (R, N); may be negative."""
         free = self.initial_free.copy()
-        for v in self.victims:
-            free[:, v.node] += v.usage * v.size
+        if self.victims:
+            sizes = np.array([len(v.pods) for v in self.victims])
+            freed = np.array([v.usage for v in self.victims]) * sizes[:, None]
+            np.add.at(free.T, [v.node for v in self.victims], freed)
         return free
 
     @cached_property
@@ -336,7 +338,7 @@ class Problem:
 
     @cached_property
     def _by_label_class(self) -> dict[int, _LabelGroup]:
-        pods, node_of = self.cluster.pods, self.state.node_of
+        pods, node_of = self.cluster.pods, self.state.node_of.tolist()
         groups: dict[int, _LabelGroup] = {}
 
         def group_of(i: int) -> _LabelGroup:
@@ -348,7 +350,7 @@ class Problem:
         for p in self.fixed_pods:
             group = group_of(p)
             nodes = group.terminating_nodes if pods[p].terminating else group.running_nodes
-            nodes.append(int(node_of[p]))
+            nodes.append(node_of[p])
         for v in self.victims:
             group_of(v.pod).victims.append(v)
         for c in self.classes:

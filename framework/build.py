@@ -24,7 +24,7 @@ from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
-from .index.signature import claims_as_written, signature
+from .index.signature import claims_as_written, common_signature, individual_signature
 from .volumes.signature import VolumeSignatures
 
 if TYPE_CHECKING:
@@ -64,9 +64,13 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
             watch("classifying: pods", info.index, len(cluster.pods))
         count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
-        info.cls = _number_in(classes, (info.count_class, info.signature))
-        info.cls_ignoring_claims = _number_in(classes_ignoring_claims, (info.count_class, without_claims))
+        key = info.count_class, info.signature
+        info.cls = classes.setdefault(key, len(classes))
+        if without_claims != info.signature:
+            key = info.count_class, without_claims
+        info.cls_ignoring_claims = classes_ignoring_claims.setdefault(key, len(classes_ignoring_claims))
     cluster.parse_cache.release_inherited()
+    cluster.first_replica.clear()
     cluster.count_class_representatives = count_classes.first_pods
     cluster.count_class_of = np.array([info.count_class for info in cluster.pods], dtype=np.int64)
     cluster.matchers = count_classes.matcher_index()
@@ -130,7 +134,8 @@ class _Signatures:
 
     def __init__(self, cluster: Cluster) -> None:
         self._table = cluster.parse_cache.signatures
-        self._number_by_object_ids: dict[Hashable, int] = {}
+        self._first_replica = cluster.first_replica
+        self._common_numbers: dict[Hashable, int] = {}
         self._volumes = VolumeSignatures(cluster)
         self._pods_with_reserved_claims = {
             f"{claim.namespace}/{reference.name}"
@@ -142,29 +147,18 @@ class _Signatures:
         """Return the numbers of a pod's full signature and of its signature without the content of claims."""
         spec = info.pod.spec
         if not (spec.volumes or spec.resource_claims):
-            number = self._without_volumes_or_claims(info)
+            # A pod that is reused from another cluster has a number already.
+            number = info.signature if info.signature >= 0 else self._number_of(info, (), "")
             return number, number
         claims = claims_as_written(info, self._pods_with_reserved_claims)
         volumes = self._volumes.of(info.index)
-        without_claims = self._number(signature(info, volumes, _HAS_CLAIMS if claims else ""))
-        full = self._number((without_claims, claims)) if claims else without_claims
+        without_claims = self._number_of(info, volumes, _HAS_CLAIMS if claims else "")
+        full = _number_in(self._table, (without_claims, claims)) if claims else without_claims
         return full, without_claims
 
-    def _without_volumes_or_claims(self, info: PodInfo) -> int:
-        """Return the signature number of a pod that has neither volumes nor ResourceClaims."""
-        if info.signature >= 0:  # reused from another cluster; a new pod has no number yet
-            return info.signature
-        # Replicas share these objects, which determine the rest of the signature.
-        object_ids = (
-            id(info.pod.spec),
-            id(info.request),
-            id(info.default_selector),
-            info.fallback_criteria_met,
-            info.terminating,
-        )
-        if object_ids not in self._number_by_object_ids:
-            self._number_by_object_ids[object_ids] = self._number(signature(info, volumes=(), claims=""))
-        return self._number_by_object_ids[object_ids]
-
-    def _number(self, pod_signature: "Hashable") -> int:
-        return _number_in(self._table, pod_signature)
+    def _number_of(self, info: PodInfo, volumes: "Hashable", claims: str) -> int:
+        key = self._first_replica.get(info.index, info.index), id(info.request)
+        common = self._common_numbers.get(key)
+        if common is None:
+            common = self._common_numbers[key] = _number_in(self._table, common_signature(info))
+        return _number_in(self._table, (common, *individual_signature(info, volumes, claims)))

@@ -93,7 +93,7 @@ def unexpanded_notes(objects: Objects, existing: Iterable[Pod]) -> list[str]:
     """Return a note if workloads should have pods but own none of the existing ones."""
     without_pods = {(item.kind, item.key): item for _, item in _workloads(objects)}
     owners = owners_among(objects)
-    for pod in existing if without_pods else ():
+    for pod in {pod.metadata.replica_key: pod for pod in existing}.values() if without_pods else ():
         if (owner := owners.of(pod)) and without_pods.pop((owner.kind, owner.key), None):
             without_pods.pop(owner_key(owner), None)
     if not without_pods:

@@ -93,10 +93,8 @@ def parse_snapshot(
     `allow_empty`, files without any manifest are no error.
     """
     objects = Objects(listener)
-    empty = True
     with bulk_allocation():
-        for file, content in contents:
-            empty &= not objects.add_file(file, content)
+        empty = not sum(objects.add_file(file, content) for file, content in contents)
         for number, raw in enumerate(extra_objects):
             objects.add(name, raw, f"items[{number}]")
         if empty and not allow_empty:

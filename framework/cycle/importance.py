@@ -16,11 +16,12 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_MICROSECOND: Final = timedelta(microseconds=1)
 
 
 def microseconds(moment: datetime) -> int:
     """Return a time as whole microseconds since 1970."""
-    return (moment - _EPOCH) // timedelta(microseconds=1)
+    return (moment - _EPOCH) // _MICROSECOND
 
 
 class Importance:
@@ -46,7 +47,7 @@ class Importance:
         self.ranks[order] = np.cumsum(starts_new_rank)
 
 
-@cached(Dependency.PODS | Dependency.START_TIMES)
+@cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
 def importance_of(cluster: "Cluster") -> Importance:
     """Return the importance of a cluster's pods."""
     return Importance(cluster)

@@ -42,9 +42,12 @@ T = TypeVar("T")
 _FUNCTIONS: Final[dict[Hashable, int]] = {}
 _ATTRIBUTES: Final[dict[str, int]] = {}
 
+QUEUE_INDEPENDENT: Final[set[Hashable]] = set()
+"""The functions that are cached with `any_queue`."""
+
 
 def cached(
-    depends_on: Dependency, *, key: Callable[..., Hashable] | None = None
+    depends_on: Dependency, *, key: Callable[..., Hashable] | None = None, any_queue: bool = False
 ) -> Callable[[Callable[[Owner, *Arguments], T]], Callable[[Owner, *Arguments], T]]:
     """Cache a function whose first argument is a cluster. Its results are shared, and not copied.
 
@@ -54,6 +57,8 @@ def cached(
         The parts whose change invalidates the results, including those that the function reads indirectly.
     key : callable, optional
         Maps all arguments to a cache key. By default, the key is the arguments after the cluster.
+    any_queue : bool
+        Whether the results are independent of `Cluster.pending`, so that the parts of a round inherit them.
     """
 
     def decorate(compute: Callable[[Owner, *Arguments], T]) -> Callable[[Owner, *Arguments], T]:
@@ -79,6 +84,8 @@ def cached(
         lookup: Callable[..., Any] = single if compute.__code__.co_argcount == 1 else keyed
         wrapper: Callable[..., Any] = wraps(compute)(lookup)
         _FUNCTIONS[wrapper] = depends_on.value
+        if any_queue:
+            QUEUE_INDEPENDENT.add(wrapper)
         return cast("Callable[[Owner, *Arguments], T]", wrapper)
 
     return decorate

@@ -12,6 +12,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from copy import copy
 from functools import cached_property
+from itertools import chain
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
 import numpy as np
@@ -28,7 +29,7 @@ from ..definitions.profile import Profile, profiles_of
 from ..definitions.releases import RELEASES
 from ..definitions.resources import FIRST_RESOURCES
 from .affinity import TermParser
-from .caches import Dependency, cached, cached_attribute
+from .caches import QUEUE_INDEPENDENT, Dependency, cached, cached_attribute
 from .fallback import criteria_held
 from .matchers import CountClassMembers, Matcher, MatcherIndex
 from .owners import DefaultSelectors
@@ -42,6 +43,7 @@ from .podinfo import (
 )
 from .ports import host_ports
 from .queue_order import queue_key
+from .replicas import Replicas
 from .taints import TaintClasses
 
 if TYPE_CHECKING:
@@ -116,6 +118,8 @@ class Cluster:
         The count class of each pod.
     count_class_representatives : list of int
         A pod of each count class.
+    first_replica : dict
+        Until the pods are classified: for some of them, an earlier pod that `Replicas` finds equal.
     parse_cache : ParseCache
         Parsed objects that a similar cluster can reuse.
 
@@ -145,6 +149,7 @@ class Cluster:
         self.caches: dict[Hashable, Any] = {}
         before = like.parse_cache if like is not None and self._parses_equally(like) else None
         self.parse_cache: ParseCache = ParseCache(self.gates, before)
+        self.first_replica: dict[int, int] = {}
         self.pods, requests = self._read_pods(watch)
         self.pod_index = {info.key: info.index for info in self.pods}
         self.queried_pods = frozenset(self.pod_index[key] for key in snapshot.asked if key in self.pod_index)
@@ -170,8 +175,8 @@ class Cluster:
             if pod.is_terminal:
                 continue
             node = -1
-            if pod.spec.node_name:
-                node = self.node_index.get(pod.spec.node_name, -1)
+            if node_name := pod.spec.node_name:
+                node = self.node_index.get(node_name, -1)
                 if node < 0:
                     continue
             yield pod, node
@@ -189,8 +194,11 @@ class Cluster:
         """Parse the pods, reusing a similar cluster's results. `_number_resources` fills in their amounts."""
         parse_cache = self.parse_cache
         parser = _PodParser(self, self._selectors)
+        sources: list[Pod] = []
         infos: list[PodInfo] = []
         requests: list[Requests] = []
+        replicas = Replicas()
+        copyable: dict[int, bool] = {}  # the pods that replicas may copy, and whether also their requests
         for source, node in self._relevant_pods():
             index = len(infos)
             if index % _PODS_PER_REPORT == 0:
@@ -200,13 +208,22 @@ class Cluster:
             if earlier is not None and (earlier.info.initial_node >= 0) == (node >= 0):
                 pod_requests = earlier.requests
                 info = parser.reuse(earlier.info, source, index, node)
+            elif (first := replicas.first(source, index)) in copyable and not source.status.resources:
+                self.first_replica[index] = first
+                info = parser.replicate(infos[first], source, index, node)
+                pod_requests = requests[first]
+                if _has_container_statuses(source) or not copyable[first]:
+                    pod_requests = parse_cache.requests.of(source, on_node=node >= 0)
             else:
                 pod = without_gated_fields(source, self.gates)
                 pod_requests = parse_cache.requests.of(pod, on_node=node >= 0)
                 info = parser.parse(pod, index, node)
+                if pod is source and not pod.status.resources and parser.ignores_conditions(pod):
+                    copyable[index] = not _has_container_statuses(pod)
             infos.append(info)
             requests.append(pod_requests)
-            parse_cache.store(source, info, pod_requests)
+            sources.append(source)
+        parse_cache.store(sources, infos, requests)
         return tuple(infos), requests
 
     def _number_resources(self, requests: list[Requests]) -> None:
@@ -245,10 +262,9 @@ class Cluster:
         vector = self._vector
         # Replicas share one `Requests` object, so only the first pod that has it converts its amounts.
         representatives: dict[int, PodInfo] = {}
-        copies: Counter[int] = Counter()
+        copies = Counter(map(id, requests))
         for info, pod_requests in zip(self.pods, requests, strict=True):
             first = representatives.setdefault(id(pod_requests), info)
-            copies[id(pod_requests)] += 1
             if first is info:
                 info.request = vector(pod_requests.request)
                 info.usage = (
@@ -275,7 +291,9 @@ class Cluster:
         self.dtype: type = np.int64 if max(max_allocatable, max_sum) < _EXACT_IN_64_BITS else object
 
         def table(rows: list[tuple[int, ...]], width: int) -> NDArray[Any]:
-            return np.array(rows, dtype=self.dtype).reshape(len(rows), width)
+            return np.fromiter(chain.from_iterable(rows), self.dtype, len(rows) * width).reshape(
+                len(rows), width
+            )
 
         width = len(self.resources)
         self.allocatable = table([self._vector(node) for node in allocatable], width).T.copy()
@@ -326,7 +344,7 @@ class Cluster:
         queued = frozenset(pods)
         part = copy(self)
         part.pending = tuple(i for i in self.pending if i in queued)
-        part.caches = {}  # cached functions may depend on the queue
+        part.caches = {key: self.caches[key] for key in QUEUE_INDEPENDENT & self.caches.keys()}
         # Topology domains depend only on the nodes. Reading the cached attribute creates its table, so that
         # all parts share one; `vars` is where a cached attribute keeps its value.
         vars(part)["_domains"] = self._domains
@@ -394,6 +412,11 @@ class Cluster:
         return cast("T", _plugin_value(self, key, make))
 
 
+def _has_container_statuses(pod: Pod) -> bool:
+    status = pod.status
+    return bool(status.container_statuses or status.init_container_statuses)
+
+
 class _PodParser:
     """Creates the `PodInfo`s of one cluster, without their resource amounts."""
 
@@ -444,6 +467,25 @@ class _PodParser:
             default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
         )
 
+    def ignores_conditions(self, pod: Pod) -> bool:
+        """Whether the result of `parse` is independent of the pod's status conditions."""
+        args = self._spread_args.get(pod.spec.scheduler_name)
+        constraints = pod.spec.topology_spread_constraints or (args.default_constraints if args else ())
+        return not (pod.is_terminating or any(item.fallback_criteria for item in constraints))
+
+    def replicate(self, replica: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
+        """Return the parsed pod, given a parsed replica that `ignores_conditions`."""
+        metadata, status = pod.metadata, pod.status
+        info = replica.copy()
+        info.index = index
+        info.pod = pod
+        info.key = metadata.key
+        info.start = status.start_time or self._now
+        info.created = metadata.creation_timestamp or EARLIEST
+        info.initial_node = node
+        info.nominated = status.nominated_node_name or ""
+        return info
+
     def reuse(self, earlier: PodInfo, pod: Pod, index: int, node: int) -> PodInfo:
         """Return a copy of another cluster's result for a pod, with this cluster's indices and time."""
         info = earlier.copy()
@@ -470,7 +512,7 @@ def _array_pool(cluster: Cluster) -> ArrayPool:
     return ArrayPool()
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def _count_class_members(cluster: Cluster) -> CountClassMembers:
     return CountClassMembers(cluster.count_class_of)
 

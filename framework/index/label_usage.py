@@ -49,6 +49,7 @@ class LabelUsage:
         distinct = {
             (p.namespace, id(p.terms), id(p.pod.spec.topology_spread_constraints), id(p.default_selector)): p
             for p in cluster.pods
+            if p.index not in cluster.first_replica
         }
         for info in distinct.values():
             for term in info.terms.all_terms():

@@ -6,6 +6,7 @@ identity, so each shared pod or node is parsed only once.
 
 from __future__ import annotations
 
+from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes.requests import in_units
@@ -43,7 +44,7 @@ class ParseCache:
 
     Attributes
     ----------
-    pods, nodes : dict
+    nodes : dict
         The parsed values, by object identity.
     requests : RequestsIndex
     signatures : dict
@@ -53,7 +54,7 @@ class ParseCache:
 
     def __init__(self, gates: FeatureGates, before: ParseCache | None) -> None:
         # Each entry holds the object itself, so that its id cannot be reused.
-        self.pods: dict[int, ParsedPod] = {}
+        self._columns: tuple[list[Pod], list[PodInfo], list[Requests]] = [], [], []
         self.nodes: dict[int, tuple[Node, Mapping[str, int]]] = {}
         self._pods_before = {} if before is None else before.pods
         self._nodes_before = {} if before is None else before.nodes
@@ -70,9 +71,14 @@ class ParseCache:
         """Return the other cluster's parsed values for a pod; None if it has none."""
         return self._pods_before.get(id(pod))
 
-    def store(self, pod: Pod, info: PodInfo, requests: Requests) -> None:
-        """Store the parsed values of a pod."""
-        self.pods[id(pod)] = ParsedPod(pod, info, requests)
+    def store(self, pods: list[Pod], infos: list[PodInfo], requests: list[Requests]) -> None:
+        """Store all pods and their parsed values."""
+        self._columns = pods, infos, requests
+
+    @cached_property
+    def pods(self) -> dict[int, ParsedPod]:
+        """The parsed pods, by object identity. Only a later cluster needs this table."""
+        return {id(parsed.pod): parsed for parsed in map(ParsedPod, *self._columns)}
 
     def allocatable(self, node: Node) -> Mapping[str, int]:
         """Return a node's allocatable resources, in the scheduler's units."""

@@ -4,7 +4,7 @@ It excludes the name, creation time, nominated node, and fields that only matter
 
 `framework.build` combines it with the pod's labels, affinity terms and host ports to form *classes* of
 equivalent pods, for which results are cached. Any field that a plugin starts to read must therefore be added
-to `signature`.
+to `common_signature`.
 """
 
 from collections.abc import Collection, Hashable
@@ -56,6 +56,13 @@ def _extended_requests(container: Container) -> tuple[Hashable, ...]:
     )
 
 
+def individual_signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hashable, ...]:
+    """Return the part of `signature` in which the replicas of a workload may differ."""
+    spec = info.pod.spec
+    images = tuple([item.image.reference for item in spec.volumes if item.image]) if spec.volumes else ()
+    return spec.node_name, images, volumes, claims
+
+
 def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hashable, ...]:
     """Return a key that is equal for pods of one class, apart from their labels, terms and ports.
 
@@ -67,6 +74,11 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
     claims : hashable
         The key of its ResourceClaims, or a placeholder if their content is ignored.
     """
+    return *common_signature(info), *individual_signature(info, volumes, claims)
+
+
+def common_signature(info: PodInfo) -> tuple[Hashable, ...]:
+    """Return the part of `signature` that replicas with equal requests share."""
     spec = info.pod.spec
     node_affinity = spec.affinity.node_affinity if spec.affinity else None
     required = node_affinity.required if node_affinity else None
@@ -80,7 +92,6 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
         info.usage,
         info.score_request,
         info.nonzero,
-        spec.node_name,
         tuple(sorted(spec.node_selector.items())),
         None if required is None else required.compiled,
         tuple((p.weight, p.preference.compiled) for p in (node_affinity.preferred if node_affinity else ())),
@@ -89,9 +100,6 @@ def signature(info: PodInfo, volumes: Hashable, claims: Hashable) -> tuple[Hasha
         info.fallback_criteria_met,
         None if constraints else info.default_selector,
         tuple((c.image, _extended_requests(c)) for c in (*spec.init_containers, *spec.containers)),
-        tuple(volume.image.reference for volume in spec.volumes if volume.image),
-        volumes,
-        claims,
         spec.workload_ref,
         spec.scheduling_group,
         spec.queueing and spec.queueing.rules,

@@ -50,7 +50,7 @@ class Budget:
         return self.matches(cluster, i) and cluster.pods[i].pod.name not in self.disrupted
 
 
-@cached(Dependency.INPUT)
+@cached(Dependency.INPUT, any_queue=True)
 def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
     """Return the budgets that can cover a pod, in input order."""
     resolved: list[Budget] = []
@@ -71,7 +71,7 @@ def budgets(cluster: "Cluster") -> tuple[Budget, ...]:
     return tuple(resolved)
 
 
-@cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_class)
+@cached(Dependency.PODS, key=lambda cluster, i: cluster.pods[i].label_class, any_queue=True)
 def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
     """Return the budgets that cover pod i, in input order, even if they list it as disrupted."""
     info = cluster.pods[i]
@@ -82,10 +82,10 @@ def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
 
 def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
     """Return the indices of the budgets that evicting pod i uses: those that do not list it as disrupted."""
-    name = cluster.pods[i].pod.name
-    return [b.index for b in budgets_of(cluster, i) if name not in b.disrupted]
+    pod = cluster.pods[i].pod
+    return [b.index for b in budgets_of(cluster, i) if not b.disrupted or pod.name not in b.disrupted]
 
 
-@cached(Dependency.INPUT)
+@cached(Dependency.INPUT, any_queue=True)
 def _budget_index(cluster: "Cluster") -> SelectorIndex[Budget]:
     return SelectorIndex(((b.namespace,), b.selector, b) for b in budgets(cluster))

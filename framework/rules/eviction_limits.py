@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def never_evict_mask(cluster: Cluster) -> Bools | None:
     """Return which pods may never be evicted, bool[P]; None if nothing exempts any pod.
 

@@ -216,6 +216,6 @@ class Nominations:
         return other
 
 
-@cached(Dependency.PODS)
+@cached(Dependency.PODS, any_queue=True)
 def _pod_priorities(cluster: "Cluster") -> Ints:
     return np.array([info.priority for info in cluster.pods], dtype=np.int64)

@@ -23,6 +23,7 @@ from ...models.released_names import with_released_names
 from ..dra.state import ClaimState
 from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged
+from ..volumes.pod_volumes import with_volumes
 from ..volumes.state import VolumeState
 from .counters import Counters
 from .dirty_nodes import DirtyNodes
@@ -169,8 +170,9 @@ class State:
         state.terminating[bound] = [cluster.pods[i].terminating for i in cluster.bound]
         for i, n in zip(cluster.bound, nodes.tolist(), strict=True):
             state._pods_on[n][i] = None
-            if state.volumes is not None:
-                state.volumes.place(i, n)
+        if state.volumes is not None:
+            for i in bound[with_volumes(cluster)[bound]].tolist():
+                state.volumes.place(i, cluster.pods[i].initial_node)
         if state.quotas is not None:
             state.quotas.start(cluster)
         return state  # running pods keep the devices in the input, regardless of their requests

@@ -276,7 +276,7 @@ def _has_driver(node: CSINode, driver: str) -> bool:
     return any(item.name == driver for item in node.spec.drivers)
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def attachments_of(cluster: "Cluster") -> Attachments:
     """Return the volume limits of a cluster's nodes and the volumes of its pods."""
     return Attachments(cluster)

@@ -161,7 +161,7 @@ class Claims:
         )
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def claims_of(cluster: "Cluster") -> Claims:
     """Return the claims of a cluster's pods."""
     return Claims(cluster)

@@ -82,7 +82,7 @@ class VolumeUses:
         return self.pods.get(i, NOTHING)
 
 
-@cached(Dependency.PODS)
+@cached(Dependency.PODS, any_queue=True)
 def with_volumes(cluster: "Cluster") -> Bools:
     """Return which pods have volumes that affect scheduling; bool[P], shared."""
     mask = np.zeros(len(cluster.pods), dtype=np.bool_)
@@ -90,7 +90,7 @@ def with_volumes(cluster: "Cluster") -> Bools:
     return mask
 
 
-@cached(Dependency.PODS)
+@cached(Dependency.PODS, any_queue=True)
 def volume_counts(cluster: "Cluster") -> Ints:
     """Return the number of claims and in-tree volumes of each pod; int64[P], shared."""
     counts: Ints = np.zeros(len(cluster.pods), dtype=np.int64)
@@ -99,7 +99,7 @@ def volume_counts(cluster: "Cluster") -> Ints:
     return counts
 
 
-@cached(Dependency.PODS)
+@cached(Dependency.PODS, any_queue=True)
 def uses_of(cluster: "Cluster") -> VolumeUses:
     """Return the volumes that each pod of a cluster uses."""
     return VolumeUses(cluster.pods)

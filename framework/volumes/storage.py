@@ -94,7 +94,7 @@ class Storage:
         return mask
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def storage_of(cluster: "Cluster") -> Storage:
     """Return the storage objects of a cluster."""
     return Storage(cluster)

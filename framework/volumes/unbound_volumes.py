@@ -152,7 +152,7 @@ class UnboundVolumes:
         return None
 
 
-@cached(Dependency.STRUCTURE)
+@cached(Dependency.STRUCTURE, any_queue=True)
 def unbound_volumes_of(cluster: "Cluster") -> UnboundVolumes:
     """Return the unbound volumes of a cluster."""
     return UnboundVolumes(cluster)

@@ -125,6 +125,8 @@ def _future_groups(
     ]
     pods = translation.pods
     if not annotated_owners:  # a shortcut: only the pods that name a queue themselves can get a group
+        if kai.QUEUE not in translation.metadata_keys:
+            return
         pods = [pod for pod in pods if annotation_or_label(pod, kai.QUEUE)]
     owned = group_pods_by((pod for pod in pods if not annotation_or_label(pod, kai.GROUP_NAME)), owner_key)
     for owner in annotated_owners:

@@ -249,6 +249,8 @@ def _workloads_of_plain_pods(
     any_owner_has_queue_label = any(
         annotation_or_label(item, kueue.QUEUE) for item in (*snapshot.deployments, *snapshot.stateful_sets)
     )
+    if not any_owner_has_queue_label and _POD_MARKS.isdisjoint(translation.metadata_keys):
+        return
     owners = Owners(snapshot) if any_owner_has_queue_label else None
     managed = (pod for pod in pods if _is_managed(pod, owners))
     for (_, name), members in group_pods_by(managed, _workload_name).items():

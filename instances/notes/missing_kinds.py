@@ -40,7 +40,7 @@ def missing_kinds(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]
     spread = [
         pod
         for pod in snapshot.pods
-        if not pod.is_terminal and not pod.spec.node_name and not pod.spec.topology_spread_constraints
+        if not pod.spec.node_name and not pod.is_terminal and not pod.spec.topology_spread_constraints
     ]
     consequence = "default topology spreading cannot group the pods"
     return [*_objects(snapshot, exempt), *_owners(snapshot, spread, _SPREADING, exempt, consequence)]

@@ -51,15 +51,15 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
         item.scheduler_name: item
         for item in (snapshot.configuration or KubeSchedulerConfiguration()).profiles
     }
-    pods = [pod for pod in snapshot.pods if not (pod.is_terminal or pod.is_terminating)]
-    for name, number in Counter(pod.spec.scheduler_name for pod in pods if not pod.spec.node_name).items():
+    pods = [pod for pod in snapshot.pods if not (pod.spec.node_name or pod.is_terminal or pod.is_terminating)]
+    for name, number in Counter(pod.spec.scheduler_name for pod in pods).items():
         if name not in profiles:
             remedy = f"map it with --scheduler-profile {name}={next(iter(profiles))}"
             yield with_pod_count(f"left pending: scheduler {name} has no profile; {remedy}", number)
         elif settings := ", ".join(group_settings(profiles[name])):
             yield with_pod_count(f"not modelled: {settings} in profile {name}", number, at_most=True)
     rules = UnmodelledRules(snapshot)
-    names = Counter(name for pod in pods if not pod.spec.node_name for name in rules.names(pod))
+    names = Counter(name for pod in pods for name in rules.names(pod))
     for name, number in sorted(names.items()):
         if name not in snapshot.ignored:  # `ignored_kinds` reports those
             yield with_pod_count(cause_of(name), number)

@@ -81,11 +81,11 @@ def _members(name: str, archive: IO[bytes]) -> Iterator[tuple[str, bytes]]:
 
 def _read(stream: IO[bytes], name: str, size: int, listener: ProgressListener) -> bytes:
     """Read a stream to its end in chunks; `size` is 0 if it is not known."""
-    content = bytearray()
+    content = io.BytesIO()  # whose value is not copied at the end
     while chunk := stream.read(_CHUNK):
-        content += chunk
-        listener(reading_phase(name), len(content), size)
-    return bytes(content)
+        content.write(chunk)
+        listener(reading_phase(name), content.tell(), size)
+    return content.getvalue()
 
 
 def reading_phase(name: str) -> str:

@@ -8,12 +8,12 @@ to it. A *row* is a kind's entry in the table of operators' workload kinds, whic
 WorkloadKind objects. A CronJob or workflow is replaced by the objects that it would *submit* first.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeVar
 
 from ...models.errors import InputError
-from ...models.kubernetes.base import ParseCache
+from ...models.kubernetes.base import ParseCache, share_fields_sets
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload, upstream_path
@@ -27,7 +27,7 @@ from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
 from .documents import read_documents
 from .files import MemberName
-from .pod_specs import ValidSpecs, spec_key
+from .pod_specs import ReplicaReader
 from .recognition import (
     SEQUENCES,
     is_manifest,
@@ -94,8 +94,8 @@ class Objects:
         self.unknown = UnknownFields()
         self.timestamps = NewestTimestamp()
         self._parse_cache = ParseCache()
-        self._specs = ValidSpecs(self._parse_cache)
-        self._items: dict[type, dict[str, tuple[str, Any]]] = {}  # model -> "kind key" -> file, object
+        self._replicas = ReplicaReader(self._parse_cache, self.timestamps)
+        self._items: dict[type, dict[tuple[str, str], tuple[str, str, Any]]] = defaultdict(dict)
         self._versions: dict[tuple[str, str], int] = {}  # (kind, key) -> highest resourceVersion
         self._changed: set[tuple[str, str]] = set()  # the objects that occur in several versions
         self.skipped: list[str] = []
@@ -204,7 +204,7 @@ class Objects:
             self._ignore(file, place, kind, version, raw)
             return
         raw = self._named(kind, raw)
-        if issubclass(model, CustomResource):
+        if model is not Pod and issubclass(model, CustomResource):
             raw = with_project_fields(raw)
         if model is CustomWorkload:
             try:
@@ -235,10 +235,7 @@ class Objects:
     ) -> None:
         """Parse a raw object with its model, apply the API server's defaults and checks, and keep it."""
         stored = is_stored(raw)
-        # Fast path: a pod whose spec equals that of an earlier pod reuses the validated spec.
-        key = spec_key(raw, stored=stored) if model is Pod else None
-        if (pod := self._specs.read(key, raw, stored=stored)) is not None:
-            self._inspect(file, pod, {**raw, "spec": None})  # the spec was inspected with the earlier pod
+        if model is Pod and (pod := self._replicas.read(raw, stored=stored)) is not None:
             self._store(file, place, pod, raw)
             return
         try:
@@ -251,7 +248,7 @@ class Objects:
             raise with_misspelling_hint(error, model, raw) from None
         if not stored:
             check_new(item, file)
-        if isinstance(item, Pod):
+        if type(item) is Pod:
             item = default_pod(item)
         check(item, file, stored=stored)
         # The fast path would not count a spec's unknown fields, so such a spec is not reused.
@@ -259,10 +256,11 @@ class Objects:
         if has_unknown_fields and stored and isinstance(item, KubeObject):
             raw = with_stored_fields(model, raw)
             item = item.model_copy(update={"metadata": read(type(item), raw, file).metadata})
-        if not has_unknown_fields and key is not None and isinstance(item, Pod):
-            self._specs.add(key, item.spec)
+        if not has_unknown_fields and type(item) is Pod:
+            self._replicas.accept(item)
+        share_fields_sets(item)
         self._store(file, place, item, raw)
-        if isinstance(item, WorkloadKind):
+        if model is WorkloadKind:
             self._read_declared()
 
     def _submit(self, file: str, place: str, row: WorkloadKindSpec, raw: dict[str, Any]) -> bool:
@@ -305,18 +303,21 @@ class Objects:
         return self.unknown.scan(type(item), raw, lambda: f"{file}: {title(item)}")
 
     def _store(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> None:
-        if self._resolve_duplicate(file, place, item, raw):
-            self.include(file, item, place)
+        key = (qualified_kind(item), item.key)
+        is_new = key not in self._by_key and not isinstance(file, MemberName)  # with no version to record
+        if is_new or self._resolve_duplicate(file, place, key, item, raw):
+            self._by_key[key] = self._items[type(item)][key] = (file, place, item)
             if self._on_object is not None:
                 self._on_object(item, raw)
 
-    def _resolve_duplicate(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> bool:
+    def _resolve_duplicate(
+        self, file: str, place: str, key: tuple[str, str], item: AnyObject, raw: dict[str, Any]
+    ) -> bool:
         """Record an object's version, and return whether it is new or replaces an older copy.
 
         Collectors such as must-gather save some objects twice, at different times. So in folders and
         archives the higher resourceVersion wins. Any other two copies that differ are an InputError.
         """
-        key = (qualified_kind(item), item.key)
         version = resource_version(raw) if isinstance(file, MemberName) else _NO_VERSION
         newest_so_far = self._versions.get(key, _NO_VERSION)
         if version > newest_so_far:
@@ -349,8 +350,8 @@ class Objects:
 
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object without validation or duplicate checks."""
-        self._by_key[qualified_kind(item), item.key] = (file, place, item)
-        self._items.setdefault(type(item), {})[f"{item.kind} {item.key}"] = (file, item)
+        key = (qualified_kind(item), item.key)
+        self._by_key[key] = self._items[type(item)][key] = (file, place, item)
 
     def has(self, kind: str, key: str) -> bool:
         """Whether there is an object of this kind and key."""
@@ -358,7 +359,7 @@ class Objects:
 
     def of(self, model: type[T]) -> tuple[T, ...]:
         """Return the objects of a kind."""
-        return tuple(item for _, item in self._items.get(model, {}).values())
+        return tuple([item for _, _, item in self._items[model].values()])
 
     def custom_resources(self) -> tuple[CustomResource, ...]:
         """Return the custom resources, kind by kind."""
@@ -367,7 +368,7 @@ class Objects:
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return a (file, object) pair for each object of a kind."""
-        return list(self._items.get(model, {}).values())
+        return [(file, item) for file, _, item in self._items[model].values()]
 
 
 def _ignored_name(kind: str, version: str) -> str:
@@ -433,4 +434,12 @@ def unroll(file: str, document: Any, place: str) -> Iterator[tuple[str, str, str
             typed_item = item | {field: item.get(field) or value for field, value in inherited.items()}
         else:
             typed_item = with_inferred_kind(item)
-        yield from unroll(file, typed_item, f"{place} items[{index}]")
+        where = f"{place} items[{index}]"
+        if (
+            type(typed_item) is dict
+            and typed_item.get("kind") == "Pod"
+            and typed_item.get("apiVersion") == "v1"
+        ):
+            yield where, "Pod", "v1", typed_item  # most items; they would pass all the checks above
+        else:
+            yield from unroll(file, typed_item, where)

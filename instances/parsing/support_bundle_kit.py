@@ -23,6 +23,7 @@ _NEVER_EMPTY: Final = re.compile(r"key|name|namespace|\w+(?<!Class)Name")
 
 
 @lru_cache(maxsize=1)
+@lru_cache(maxsize=1)
 def is_bundle_file(file: str) -> bool:
     """Whether a file's path is one that the kit writes."""
     return _BUNDLE_FILE.search(file.replace("\\", "/")) is not None

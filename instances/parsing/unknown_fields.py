@@ -47,6 +47,8 @@ class UnknownFields:
 
     def scan(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> bool:
         """Check an object that a model reads, and return whether it has unknown fields; `title` names it."""
+        if shape_of(model).knows_all(raw):
+            return False
         unknown = list(unknown_fields(model, raw))
         for unknown_field in unknown:
             if (field := unknown_field.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
@@ -94,23 +96,15 @@ def with_misspelling_hint(error: InputError, model: type[BaseModel], raw: Mappin
 
 def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[UnknownField]:
     """Yield the unknown fields of one part and of the parts nested in it; `path` is their prefix."""
-    names = tuple(raw)
-    nested = shape.checked.get(names)
-    if nested is None:
-        for name in names:
-            if isinstance(name, str) and name not in shape.known:
-                near = shape.likely_intended_field(name)
-                if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
-                    yield UnknownField(f"{path}{name}", near)
-        nested = tuple(
-            (name, shape.nested_fields[name])
-            for name in names
-            if name in shape.nested_fields and name != _MOUNTS
-        )
-        if shape.known.issuperset(names):
-            shape.checked[names] = nested
-    for name, part in nested:
-        value = raw[name]
+    for name in raw:
+        if isinstance(name, str) and name not in shape.known:
+            near = shape.likely_intended_field(name)
+            if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
+                yield UnknownField(f"{path}{name}", near)
+    for name, value in raw.items():
+        part = shape.nested_fields.get(name)
+        if part is None or name == _MOUNTS:
+            continue
         if type(value) is dict:
             if part.is_map:
                 for key, item in value.items():
@@ -138,8 +132,6 @@ class Shape:
         then reported.
     nested_fields : dict
         The fields that hold nested parts, by name.
-    checked : dict
-        A cache from a raw part's field names, if all are known, to those that hold nested parts.
     """
 
     def __init__(self, model: type[BaseModel]) -> None:
@@ -147,8 +139,24 @@ class Shape:
         self.partial = issubclass(model, CustomPart)
         self._nearest: dict[str, str] = {}
         self.nested_fields: dict[str, Part] = {}
-        self.checked: dict[tuple[str, ...], tuple[tuple[str, Part], ...]] = {}
         self.model = model
+
+    def knows_all(self, raw: Mapping[str, Any]) -> bool:
+        """Whether all fields of a raw part are known, at any depth. It is faster than listing the others."""
+        if not self.known.issuperset(raw):
+            return False
+        nested = self.nested_fields
+        for name in raw if nested else ():
+            if name in nested and name != _MOUNTS:
+                (shape, is_map), items = nested[name], raw[name]
+                if type(items) is dict:
+                    items = items.values() if is_map else (items,)
+                elif type(items) is not list:
+                    continue
+                for item in items:
+                    if type(item) is dict and not shape.knows_all(item):
+                        return False
+        return True
 
     def likely_intended_field(self, name: str) -> str:
         """Return the known field that an unknown one may be a misspelling of, or an empty string."""

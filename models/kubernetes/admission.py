@@ -3,10 +3,12 @@
 Sources: kubernetes plugin/pkg/admission/priority; KEP-4664.
 """
 
-from collections.abc import Iterable
+from collections.abc import Hashable, Iterable
+from operator import itemgetter
 from typing import Any, TypeVar
 
 from ..errors import InputError
+from .base import assemble
 from .pod import Pod, PodSpec
 from .scheduling import CompositePodGroup, PodGroup, PriorityClass
 
@@ -59,6 +61,12 @@ class PriorityClasses:
         return priority_class
 
 
+_PRIORITY_FIELDS = itemgetter(
+    "priority",
+    "priority_class_name",
+    "preemption_policy",
+    "allow_disruption_by_priority_greater_than_or_equal",
+)
 _AnyItem = TypeVar("_AnyItem", Pod, PodGroup, CompositePodGroup)
 
 
@@ -75,6 +83,12 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
     InputError
         If a class is named that does not exist, and the priority is not set either.
     """
+    change = _admitted_fields(item, classes, file)
+    return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
+
+
+def _admitted_fields(item: _AnyItem, classes: PriorityClasses, file: str) -> dict[str, Any]:
+    """Return the fields of a spec that admission changes. `admit_pods` lists the values that this reads."""
     spec = item.spec
     priority_class = classes.of(item, file)
     change: dict[str, Any] = {}
@@ -96,21 +110,29 @@ def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
         )
         if stated != guard and (stated is None or is_new):
             change["allow_disruption_by_priority_greater_than_or_equal"] = guard
-    return item.model_copy(update={"spec": spec.model_copy(update=change)}) if change else item
+    return change
 
 
 def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tuple[Pod, ...]:
-    """Admit (file, pod) pairs. Pods that share a spec object also share the admitted spec."""
-    # By id of the original spec. The original is stored too, so that its id cannot be reused.
-    seen: dict[int, tuple[PodSpec, PodSpec]] = {}
+    """Admit (file, pod) pairs. Pending pods that share a spec object also share the admitted spec."""
+    # The keys hold ids, so each entry stores the original spec, which keeps them from being reused.
+    changes: dict[Hashable, tuple[PodSpec, dict[str, Any], set[str]]] = {}
+    pending: dict[int, tuple[PodSpec, PodSpec]] = {}
     admitted = []
     for file, pod in pods:
-        cached = seen.get(id(pod.spec))
-        if cached is None:
-            admitted_pod = admit(pod, classes, file)
-            seen[id(pod.spec)] = (pod.spec, admitted_pod.spec)
-            admitted.append(admitted_pod)
-        else:
-            _, spec = cached
-            admitted.append(pod if spec is pod.spec else pod.model_copy(update={"spec": spec}))
+        spec = pod.spec
+        values, fields_set = spec.__dict__, spec.__pydantic_fields_set__
+        is_pending = not values["node_name"]
+        key = (_PRIORITY_FIELDS(values), is_pending, is_pending and not pod.metadata.uid, id(fields_set))
+        entry = changes.get(key)
+        if entry is None:
+            change = _admitted_fields(pod, classes, file)
+            entry = changes[key] = spec, change, spec.model_copy(update=change).__pydantic_fields_set__
+        _, change, fields_set = entry
+        new = assemble(PodSpec, values | change, fields_set) if change else spec
+        if is_pending:
+            _, new = pending.setdefault(id(spec), (spec, new))
+        admitted.append(
+            assemble(Pod, pod.__dict__ | {"spec": new}, pod.__pydantic_fields_set__) if change else pod
+        )
     return tuple(admitted)

@@ -9,6 +9,7 @@ else None. Types are strict: `"3"` is not a number, and 3 is not a string.
 import re
 from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
+from functools import cache, lru_cache
 from typing import Annotated, Any, ClassVar, Self, TypeVar
 
 import orjson
@@ -26,6 +27,7 @@ from pydantic import (
 )
 
 T = TypeVar("T")
+M = TypeVar("M", bound=BaseModel)
 
 # Words that Kubernetes writes in capitals inside a field name.
 _ACRONYMS = {"ip": "IP", "ips": "IPs", "id": "ID", "uri": "URI"}
@@ -110,7 +112,7 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_null_items_are_empty)]
 """A list of strings; a null item is the empty string, as in the API server."""
 
 
-class ParseCache(dict[object, dict[bytes, Any]]):
+class ParseCache(dict[object, dict[str, Any]]):
     """A cache of parsed values by field and text, passed as pydantic's `context`."""
 
 
@@ -127,14 +129,14 @@ def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
         if info.context is None or not value:
             return handler(value)
         try:
-            text = orjson.dumps(trim(value))
+            text = orjson.dumps(trim(value)).decode()  # the bytes keep a far larger buffer
         except orjson.JSONEncodeError:
             return handler(value)
-        by_text: dict[bytes, Any] = info.context.setdefault(read, {})
+        by_text: dict[str, Any] = info.context.setdefault(read, {})
         parsed = by_text.get(text)
         if parsed is None:
             parsed = handler(value)
-            if b"null" not in text:  # orjson also writes NaN and infinity as null
+            if "null" not in text:  # orjson also writes NaN and infinity as null
                 by_text[text] = parsed
         return parsed
 
@@ -191,18 +193,51 @@ class KubeModel(BaseModel):
         fields_set = self.__pydantic_fields_set__
         if len(values) > len(fields):
             values = {name: value for name, value in values.items() if name in fields}
+        values = values.copy()
         if update:
-            values = {**values, **update}
+            values.update(update)
             if not fields_set.issuperset(update):
-                fields_set = fields_set.union(update)
-        else:
-            values = values.copy()
-        result = object.__new__(cls)
-        _set_values(result, values)
-        _set_fields_set(result, fields_set)
-        _set_extra(result, None)
-        _set_private(result, None)
-        return result
+                fields_set = _shared_set(frozenset((*fields_set, *update)))
+        return assemble(cls, values, fields_set)
+
+
+def assemble(model: type[M], values: dict[str, Any], fields_set: set[str]) -> M:
+    """Return an object with these values for all its fields. Nothing is validated or copied."""
+    result = object.__new__(model)
+    _set_values(result, values)
+    _set_fields_set(result, fields_set)
+    _set_extra(result, None)
+    _set_private(result, None)
+    return result
+
+
+def compact(item: M) -> M:
+    """Let an object and its copies share their field names with others (PEP 412), and return it."""
+    holder = _plain_class(type(item))()
+    for name, value in item.__dict__.items():
+        setattr(holder, name, value)
+    _set_values(item, holder.__dict__)
+    share_fields_sets(item)
+    return item
+
+
+def share_fields_sets(item: BaseModel) -> None:
+    """Let an object and its single parts share `model_fields_set`, which is half their size, with others."""
+    fields_set, values = item.__pydantic_fields_set__, item.__dict__
+    _set_fields_set(item, _shared_set(frozenset(fields_set)))
+    for name in fields_set:
+        if type(type(values[name])) is type(BaseModel):
+            share_fields_sets(values[name])
+
+
+@cache
+def _plain_class(model: type) -> type:
+    return type(model.__name__, (), {})
+
+
+@lru_cache(maxsize=4096)
+def _shared_set(names: frozenset[str]) -> set[str]:
+    return set(names)
 
 
 # A frozen model rejects assignments, and `object.__setattr__` repeats the lookup for each name.

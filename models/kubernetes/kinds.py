@@ -88,9 +88,8 @@ API_GROUPS = frozenset(group for _, group in OPERATOR_KINDS) | frozenset(
 
 def qualified_kind(item: KubeObject | KubeSchedulerConfiguration) -> str:
     """Return an object's kind, followed by its API group if it is a custom resource."""
-    return (
-        f"{item.kind}.{item.api_version.partition('/')[0]}" if isinstance(item, CustomResource) else item.kind
-    )
+    is_custom = CustomResource in type(item).__mro__  # `isinstance` is slow for pydantic's classes
+    return f"{item.kind}.{item.api_version.partition('/')[0]}" if is_custom else item.kind
 
 
 def model_of(raw: Mapping[str, Any]) -> type[KubeObject] | type[KubeSchedulerConfiguration] | None:

@@ -54,9 +54,18 @@ class ObjectMeta(KubeModel):
         return f"{self.namespace}/{self.name}"
 
     @property
+    def replica_key(self) -> tuple[str, int, int]:
+        """A cheap cache key. Objects in memory that share it have equal namespaces, labels and owners."""
+        values = self.__dict__
+        return values["namespace"], id(values["labels"]), id(values["owner_references"])
+
+    @property
     def controller(self) -> OwnerReference | None:
         """The owner that manages the object, or None."""
-        return next((owner for owner in self.owner_references if owner.controller), None)
+        for owner in self.owner_references:
+            if owner.controller:
+                return owner
+        return None
 
 
 class Condition(KubeModel):

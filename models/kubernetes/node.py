@@ -1,10 +1,10 @@
 """Nodes, their resources and their taints."""
 
-from typing import ClassVar, Final, Literal, Self
+from typing import Annotated, ClassVar, Final, Literal, Self
 
 from pydantic import Field, model_validator
 
-from .base import Bool, Int64, KubeModel, Texts, Timestamp, shared
+from .base import Bool, Int64, KubeModel, Texts, Timestamp, interned, shared
 from .meta import Condition, KubeObject
 from .quantity import AmountField
 
@@ -48,10 +48,10 @@ class NodeSystemInfo(KubeModel):
 class NodeStatus(KubeModel):
     """A node's status. `allocatable` defaults to `capacity`, as in the API server."""
 
-    capacity: dict[str, AmountField] = Field(default_factory=dict)
-    allocatable: dict[str, AmountField] = Field(default_factory=dict)
+    capacity: Annotated[dict[str, AmountField], interned()] = Field(default_factory=dict)
+    allocatable: Annotated[dict[str, AmountField], interned()] = Field(default_factory=dict)
     conditions: tuple[Condition, ...] = ()
-    images: tuple[ContainerImage, ...] = ()
+    images: tuple[Annotated[ContainerImage, interned()], ...] = ()
     declared_features: Texts = ()
     node_info: NodeSystemInfo | None = None
 

@@ -73,7 +73,7 @@ class Container(KubeModel):
     name: str
     image: str | None = None
     ports: tuple[ContainerPort, ...] = ()
-    resources: ResourceRequirements = shared(ResourceRequirements())
+    resources: Annotated[ResourceRequirements, interned()] = shared(ResourceRequirements())
     restart_policy: str | None = None
     restart_policy_rules: tuple[ContainerRestartRule, ...] = ()
     volume_mounts: Annotated[tuple[VolumeMount, ...], BeforeValidator(mounts_with_options)] = ()
@@ -283,5 +283,5 @@ class Pod(KubeObject):
 class PodTemplateSpec(KubeModel):
     """The pod that a controller makes."""
 
-    metadata: ObjectMeta = shared(ObjectMeta())
-    spec: PodSpec = shared(PodSpec())
+    metadata: Annotated[ObjectMeta, interned()] = shared(ObjectMeta())
+    spec: Annotated[PodSpec, interned()] = shared(PodSpec())

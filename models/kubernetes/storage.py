@@ -1,12 +1,12 @@
 """Persistent storage: volumes, claims, classes, and CSI node information."""
 
 from collections.abc import Iterable
-from typing import Any, ClassVar
+from typing import Annotated, Any, ClassVar
 
 from pydantic import Field, model_validator
 
 from .annotations import BETA_IS_DEFAULT_CLASS, IS_DEFAULT_CLASS
-from .base import Bool, Int32, KubeModel, StringMap, Texts, shared
+from .base import Bool, Int32, KubeModel, StringMap, Texts, interned, shared
 from .label_selectors import LabelSelector, NodeSelector
 from .meta import KubeObject
 from .quantity import AmountField, QuantityField
@@ -54,12 +54,12 @@ _SOURCES = (
 class PersistentVolumeSpec(InTreeSources):
     """A volume's capacity and reachability; `sources` names the fields that define its backend."""
 
-    capacity: dict[str, AmountField] = Field(default_factory=dict)
+    capacity: Annotated[dict[str, AmountField], interned()] = Field(default_factory=dict)
     access_modes: Texts = ()
     claim_ref: ObjectReference | None = None
     storage_class_name: str = ""
     volume_mode: str = "Filesystem"
-    node_affinity: VolumeNodeAffinity | None = None
+    node_affinity: Annotated[VolumeNodeAffinity | None, interned()] = None
     persistent_volume_reclaim_policy: str = "Retain"
     volume_attributes_class_name: str | None = None
     csi: CSIPersistentVolumeSource | None = None
@@ -96,7 +96,7 @@ class PersistentVolumeClaimStatus(KubeModel):
 
     phase: str | None = None
     access_modes: Texts = ()
-    capacity: dict[str, AmountField] = Field(default_factory=dict)
+    capacity: Annotated[dict[str, AmountField], interned()] = Field(default_factory=dict)
 
 
 class PersistentVolumeClaim(KubeObject):
@@ -105,7 +105,7 @@ class PersistentVolumeClaim(KubeObject):
     api_version: str = "v1"
     kind: str = "PersistentVolumeClaim"
     spec: PersistentVolumeClaimSpec = shared(PersistentVolumeClaimSpec())
-    status: PersistentVolumeClaimStatus = shared(PersistentVolumeClaimStatus())
+    status: Annotated[PersistentVolumeClaimStatus, interned()] = shared(PersistentVolumeClaimStatus())
 
 
 class TopologySelectorLabelRequirement(KubeModel):

@@ -1,10 +1,10 @@
 """The fields of a pod's volumes that the volume plugins read."""
 
-from typing import Any, ClassVar
+from typing import Annotated, Any, ClassVar
 
 from pydantic import Field, model_validator
 
-from .base import Bool, Int32, KubeModel, StringMap, Texts, shared
+from .base import Bool, Int32, KubeModel, StringMap, Texts, interned, shared
 from .label_selectors import LabelSelector
 from .meta import ObjectMeta
 from .quantity import AmountField
@@ -22,7 +22,7 @@ class PersistentVolumeClaimSpec(KubeModel):
 
     access_modes: Texts = ()
     selector: LabelSelector | None = None
-    resources: VolumeResources = shared(VolumeResources())
+    resources: Annotated[VolumeResources, interned()] = shared(VolumeResources())
     volume_name: str | None = None
     storage_class_name: str | None = None
     volume_mode: str = "Filesystem"

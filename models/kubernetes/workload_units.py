@@ -54,8 +54,13 @@ def workload_units(pods: Iterable[Pod], custom_resources: Iterable[CustomResourc
     table = KindTable(objects)
     workloads = {(item.kind, item.key): item for item in objects if isinstance(item, CustomWorkload)}
     units: dict[tuple[str, str, str], WorkloadUnit] = {}
+    outside: dict[object, Pod] = {}  # one replica of each workload that has no unit
     for pod in pods:
-        if membership := table.workload_unit_of(pod):
+        if (replica_key := pod.metadata.replica_key) in outside:
+            continue
+        if (membership := table.workload_unit_of(pod)) is None:
+            outside[replica_key] = pod
+        else:
             kind_spec, key, number = membership
             if (kind_spec.kind, key, number) not in units:
                 units[kind_spec.kind, key, number] = WorkloadUnit(

@@ -51,7 +51,7 @@ def _spec_errors(spec: PodSpec, path: str) -> FieldErrors:
     for index, gate in enumerate(spec.scheduling_gates):
         yield from required_text(gate.name, f"{path}.schedulingGates[{index}].name")
     yield from unique((gate.name for gate in spec.scheduling_gates), f"{path}.schedulingGates", "name")
-    yield from _volume_errors(spec.volumes, f"{path}.volumes")
+    yield from volume_errors(spec.volumes, f"{path}.volumes")
     yield from pod_claim_errors(spec.resource_claims, f"{path}.resourceClaims")
     if spec.workload_ref is not None:
         yield from required_text(spec.workload_ref.name, f"{path}.workloadRef.name")
@@ -103,7 +103,8 @@ def pod_claim_errors(claims: Sequence[PodResourceClaim], path: str) -> FieldErro
     yield from unique((claim.name for claim in claims), path, "name")
 
 
-def _volume_errors(volumes: Sequence[Volume], path: str) -> FieldErrors:
+def volume_errors(volumes: Sequence[Volume], path: str) -> FieldErrors:
+    """Validate the volumes of a pod."""
     for index, volume in enumerate(volumes):
         where = f"{path}[{index}]"
         yield from required_text(volume.name, f"{where}.name")

@@ -36,9 +36,10 @@ def preconditions(
     placed, targets = {step.bind for step in bindings}, {step.node for step in bindings}
     keys = {key for pod in snapshot.pods if pod.key in placed for key in _label_keys(pod.spec)}
     keys.discard("kubernetes.io/hostname")  # unknown for a node that is yet to be bought
+    described = targets.union(drained)
     uids = defaultdict(list)
     for pod in snapshot.pods:
-        if pod.metadata.uid and not pod.is_terminal:
+        if pod.spec.node_name in described and pod.metadata.uid and not pod.is_terminal:
             uids[pod.spec.node_name].append(pod.metadata.uid)
     return tuple(
         NodePrecondition(
@@ -53,7 +54,7 @@ def preconditions(
         if node.name in targets
         else NodePrecondition(node=node.name, pods=tuple(uids[node.name]), target=False)
         for node in snapshot.nodes
-        if node.name in targets or node.name in drained
+        if node.name in described
     )
 
 

@@ -43,13 +43,19 @@ def occupied_nodes(cluster: Cluster, state: State, pods: Sequence[int] | Ints) -
     )
 
 
-@cached(Dependency.INPUT)
+@cached(Dependency.INPUT, any_queue=True)
 def occupying_pods(cluster: Cluster) -> Bools:
     """Return the pods that keep their node in use; bool[P]. A newly scheduled pod always does."""
     kinds = KindTable(cluster.snapshot.custom_resources)
-    return np.array(
-        [info.initial_node < 0 or keeps_node_in_use(info.pod, kinds) for info in cluster.pods], bool
-    )
+    by_workload: dict[object, bool] = {}
+    occupying = []
+    for info in cluster.pods:
+        metadata = info.pod.metadata
+        key = id(metadata.owner_references), id(metadata.annotations), info.terminating
+        if key not in by_workload:
+            by_workload[key] = keeps_node_in_use(info.pod, kinds)
+        occupying.append(info.initial_node < 0 or by_workload[key])
+    return np.array(occupying, bool)
 
 
 def squared_load(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
