@@ -7,7 +7,8 @@ VENV   := .venv
 BIN    := $(VENV)/bin
 STAMP  := $(VENV)/.installed
 RUNTIME := $(VENV)/.runtime
-# pip does not compile an editable install. With PYTHONDONTWRITEBYTECODE set, every process would do it again.
+# Neither uv nor an editable install compiles bytecode. With this variable set, every process would do it again.
+unexport PYTHONDONTWRITEBYTECODE
 # The second command fills Numba's cache, so that the first large round has the compiled search.
 COMPILE := $(BIN)/python -m compileall -q *.py $(dir $(wildcard */__init__.py)) && \
            $(BIN)/python -m kubestow.solver.kernel.compiler
@@ -32,33 +33,45 @@ TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help install solve test test-all lint types unit test-slow test-sweep test-wide coverage hooks test-cluster format examples picture plugins families release-tables support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
+.PHONY: help compiled install solve test test-all lint types unit test-slow test-sweep test-wide coverage hooks test-cluster format examples picture plugins families release-tables support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
 	@sed -n 's/^\([a-z-]*\):.*## \(.*\)/  make \1\t\2/p' $(firstword $(MAKEFILE_LIST)) | expand -t 20
 
-install: $(STAMP) ## install kubestow and the development tools into .venv, at the locked versions
+install: compiled ## install kubestow and the development tools into .venv, at the locked versions
 
-$(RUNTIME): pyproject.toml constraints.txt
+$(BIN)/python:
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "kubestow needs Python 3.11 or newer; set PYTHON=/path/to/python3.11" >&2; exit 2; }
-	@test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
+	@$(PYTHON) -m venv $(VENV)
+
+$(RUNTIME): pyproject.toml constraints.txt | $(BIN)/python
 	$(INSTALL) setuptools
 	$(INSTALL) --no-build-isolation --editable .
 	@$(COMPILE)
 	@touch $@
 
+# uv installs the many development tools much faster. It gets pip's index, and pip takes over if it fails.
 # mypy finds the package through the link in .types, whatever the checkout is called.
-$(STAMP): $(RUNTIME)
-	$(INSTALL) --no-build-isolation --editable '.[dev]'
+$(STAMP): pyproject.toml constraints.txt | $(BIN)/python
+	$(INSTALL) setuptools uv
+	index=$${PIP_INDEX_URL:-$$($(BIN)/python -m pip config get global.index-url 2>/dev/null)}; \
+	  $(BIN)/uv pip install --quiet --python $(VENV) $${index:+--default-index "$$index"} --constraint constraints.txt \
+	  --no-build-isolation --editable '.[dev]' || $(INSTALL) --no-build-isolation --editable '.[dev]'
 	@mkdir -p .types && ln -sfn .. .types/kubestow
 	@touch $@
+
+compiled: $(STAMP)
+	@$(COMPILE)
+	@touch $(RUNTIME)
 
 solve: $(RUNTIME) ## solve the first bundled instance (installs runtime packages only)
 	@$(BIN)/kubestow solve
 
-test: lint types unit ## ruff, mypy --strict, and pytest without the slow tests
+test: $(STAMP) ## ruff, mypy --strict, and pytest without the slow tests
+	@$(MAKE) --no-print-directory -j2 compiled lint types
+	@$(MAKE) --no-print-directory unit
 
 test-all: test test-slow ## all of `make test`, then the slow tests
 
@@ -69,25 +82,20 @@ lint: $(STAMP)
 types: $(STAMP)
 	$(BIN)/mypy --strict $(TYPED)
 
-unit: $(STAMP)
-	@$(COMPILE)
+unit: compiled
 	$(BIN)/pytest -q -n $(JOBS) -m 'not slow'
 
-test-slow: $(STAMP) ## only the tests that `make test` omits
-	@$(COMPILE)
+test-slow: compiled ## only the tests that `make test` omits
 	$(BIN)/pytest -q -n $(JOBS) -m slow
 
-test-sweep: $(STAMP) ## one slice of the full sweeps, chosen by SLICE
-	@$(COMPILE)
+test-sweep: compiled ## one slice of the full sweeps, chosen by SLICE
 	$(BIN)/pytest -q -n $(JOBS) --sweep-slice $(SLICE)
 
-test-wide: $(STAMP) ## all sweeps, and the search for false bounds on mid-size rounds (hours)
-	@$(COMPILE)
+test-wide: compiled ## all sweeps, and the search for false bounds on mid-size rounds (hours)
 	$(BIN)/pytest -q -n $(JOBS) --sweep-slice 1/1
 	$(BIN)/python -m benchmarks bounds
 
-coverage: $(STAMP) ## the quick tests with line and branch coverage, reported in build/coverage
-	@$(COMPILE)
+coverage: compiled ## the quick tests with line and branch coverage, reported in build/coverage
 	$(BIN)/pytest -q -n $(JOBS) -m 'not slow' --cov --cov-report=term:skip-covered --cov-report=html $(TESTS)
 
 hooks: $(STAMP) ## install the Git hooks: ruff before a commit, mypy and the quick tests before a push
@@ -101,14 +109,14 @@ $(PLANES)/%/.installed:
 	  kubernetes-server=$* kubernetes-client=$* etcd=3.4.16 openssl
 	@touch $@
 
-test-cluster: $(STAMP) $(PLANES)/$(KUBE_VERSION)/.installed ## test against a real control plane on 127.0.0.1 (micromamba)
+test-cluster: compiled $(PLANES)/$(KUBE_VERSION)/.installed ## test against a real control plane on 127.0.0.1 (micromamba)
 	KUBE_VERSION=$(KUBE_VERSION) $(BIN)/pytest -q -p no:randomly tests/cluster
 
 format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 
-examples: $(STAMP) ## update the command output in the manual, and the Python reference
+examples: compiled ## update the command output in the manual, and the Python reference
 	PYTHONPATH=tests $(BIN)/python -m support.docs.manual
 	PYTHONPATH=tests $(BIN)/python -m support.docs.walkthroughs
 	PYTHONPATH=tests $(BIN)/python -m support.docs.extensions
@@ -135,17 +143,17 @@ upstream-lists: $(STAMP) ## refresh tests/data/upstream from the checkouts in UP
 upstream-examples: $(STAMP) ## count the conditional examples in the checkouts in UPSTREAM=DIR
 	PYTHONPATH=tests $(BIN)/python -m support.upstream_examples $(UPSTREAM)
 
-report-pictures: $(STAMP) ## update the screenshots in docs/report.md (Chromium)
+report-pictures: compiled ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.docs.report_pictures
 
-bench: $(STAMP) ## measure everything (resumable) and write docs/benchmarks.md
+bench: compiled ## measure everything (resumable) and write docs/benchmarks.md
 	$(INSTALL) --no-build-isolation --editable '.[bench]'
 	$(BIN)/python -m benchmarks --write --resume
 
 docs: $(STAMP) ## build the documentation site into build/site, strictly
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --quiet --strict
 
-notebooks: $(STAMP) ## run the tutorials of docs/ and keep what they print in them
+notebooks: compiled ## run the tutorials of docs/ and keep what they print in them
 	$(BIN)/jupyter-execute --inplace docs/tutorials/*.ipynb
 
 wheel-test: $(STAMP) ## build sdist and wheel, install them into fresh environments of PYTHONS elsewhere and run them
