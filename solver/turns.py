@@ -1,7 +1,7 @@
 """The rules by which the search scheduler shares time among pairs of a method and an open tier.
 
-A tier is *open* until its value meets its bound. A *turn* is one run of a method on a tier, and a *stall* is
-a turn that does not improve the tier.
+A tier is *open* until its value meets its bound, and a *turn* is one run of a method on a tier. The search
+works on one tier at a time, its `Focus`.
 
 A pair's *budget*, the seconds of its next turn, doubles with each of its turns. Its *debt* is the time that
 it will have had after that turn, divided by its weight. The pair with the least debt gets the next turn, so
@@ -11,25 +11,23 @@ the costs of the higher tiers restores it.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
 _NEARLY_CLOSED_GAP: Final = 0.01
 
-# Each open tier's weight is that of the open tier above it, times a *ratio* that depends on the upper tier.
-# The ratio if the upper tier has just improved.
-_INITIAL_RATIO: Final = 0.3
-# Each stall of the upper tier multiplies the ratio by this, for at most `_MAX_COUNTED_STALLS` stalls.
-_RATIO_GROWTH_PER_STALL: Final = 2.0
-_MAX_COUNTED_STALLS: Final = 4
-# The largest ratio if the upper tier is nearly closed, so that little can be gained there.
-_MAX_RATIO_IF_NEARLY_CLOSED: Final = 3.0
-# The largest ratio otherwise.
-_MAX_RATIO: Final = 0.5
+# The share of the remaining time for which a tier may keep the focus, and the same if it is nearly closed.
+_FOCUS_SHARE: Final = 0.5
+_SHARE_IF_NEARLY_CLOSED: Final = 0.33
+# The share of that time without a gain after which it loses the focus.
+_PATIENCE: Final = 0.4
+# It first gets this many turns, so that several methods can try.
+_MIN_TURNS: Final = 3
 
 # How often turns without a gain may halve a pair's weight.
 _MAX_HALVINGS: Final = 3
@@ -83,22 +81,38 @@ class Account:
         self.weight_halvings = 0 if gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
 
 
-def tier_weights(values: Sequence[int], gaps: Sequence[int], stalls: Mapping[int, int]) -> dict[int, float]:
-    """Return the weight of each open tier, by its position from 0.
+class Focus:
+    """The tier that the search works on. It passes over the open tiers from the top, and then starts again.
 
-    `values` has each tier's value or cost, and `gaps` its distance from its bound. `stalls` counts each
-    tier's turns since its cost last fell.
-
-    A tier that still improves keeps most of the time, because each gain voids the work on the tiers below it.
-    The longer it stalls, the more time those get, especially if it is nearly closed.
+    A gain in one tier voids the plans' work in those below, and its gap inflates their bounds. So they wait
+    until the tier is closed, has stalled, or has had its share of the time.
     """
-    weights = {}
-    weight = 1.0
-    for tier, (value, gap) in enumerate(zip(values, gaps, strict=True)):
-        if gap > 0:
-            weights[tier] = weight
-            n_stalls = min(stalls.get(tier, 0), _MAX_COUNTED_STALLS)
-            ratio = _INITIAL_RATIO * _RATIO_GROWTH_PER_STALL**n_stalls
-            is_nearly_closed = gap <= max(1, _NEARLY_CLOSED_GAP * abs(value))
-            weight *= min(ratio, _MAX_RATIO_IF_NEARLY_CLOSED if is_nearly_closed else _MAX_RATIO)
-    return weights
+
+    def __init__(self) -> None:
+        self.tier = -1
+        self.ends_at = -math.inf
+        self._started_at = self._gained_at = 0.0
+        self._costs: Sequence[int] = ()
+        self._gap = 0
+        self.turns_since_gain = 0
+
+    def order(
+        self, tiers: Sequence[int], costs: Sequence[int], gaps: Sequence[int], now: float, end: float
+    ) -> list[int]:
+        """Return some open tiers, from the one in focus on. The search runs from `now` to `end`."""
+        changed = [k for k in range(self.tier) if costs[k] != self._costs[k]]
+        if self.tier in tiers and (changed or gaps[self.tier] < self._gap):
+            self._gained_at, self.turns_since_gain = now, 0
+        reopened = [k for k in tiers if changed and changed[0] < k < self.tier]
+        if reopened or self.tier not in tiers or self._is_over(now):
+            self.tier = (reopened or [k for k in tiers if k > self.tier] or tiers)[0]
+            self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
+        self._costs, self._gap = costs, gaps[self.tier]
+        is_nearly_closed = self._gap <= max(1, _NEARLY_CLOSED_GAP * abs(costs[self.tier]))
+        share = _SHARE_IF_NEARLY_CLOSED if is_nearly_closed else _FOCUS_SHARE
+        self.ends_at = self._started_at + share * (end - self._started_at)
+        return sorted(tiers, key=lambda k: (k < self.tier, k))
+
+    def _is_over(self, now: float) -> bool:
+        has_stalled = now - self._gained_at >= _PATIENCE * (self.ends_at - self._started_at)
+        return now >= self.ends_at or (has_stalled and self.turns_since_gain >= _MIN_TURNS)

@@ -246,7 +246,7 @@ class Walk:
         self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
-        return self._rebuild(tier, hint, deadline)
+        return self._rebuild(tier, hint, deadline.fraction(1 - _TIER_SHARE))
 
     def _make_valid(self, items: Ints) -> bool:
         """Undo changes of items that break a rule, the lowest tiers first; return whether all rules hold.

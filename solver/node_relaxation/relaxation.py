@@ -183,10 +183,18 @@ class NodeRelaxation:
         tight = {tier for tier, cost in enumerate(given, start=1) if cost <= unavoidable[tier]}
         return search is not None and search.linear.tight_tiers.keys() == tight
 
-    def improve(self, given: Sequence[int], cost: int, start: Assignment, deadline: Deadline) -> bool:
+    def improve(
+        self,
+        given: Sequence[int],
+        cost: int,
+        start: Assignment,
+        deadline: Deadline,
+        overrun: Deadline | None = None,
+    ) -> bool:
         """Raise a tier's bound towards the `cost` of a plan; return whether more time could raise it.
 
         It also publishes the tier's `capacity_prices`, once the linear form shows that capacity is scarce.
+        The last iteration may go on until `overrun`.
         """
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
@@ -196,7 +204,7 @@ class NodeRelaxation:
                 search.iterations = 0
             elif search.patterns is not None and self._has_converged(search):
                 return False
-            self._iterate(search, deadline)
+            self._iterate(search, deadline, overrun or deadline)
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
@@ -262,7 +270,12 @@ class NodeRelaxation:
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
         """Return a tier's search. If the costs above have changed, its iterations and dives count from 0."""
         if not self.has_started(given):
-            self._searches[len(given)] = _TierSearch(self._new_master(given, start, patterns=False))
+            linear = self._new_master(given, start, patterns=False)
+            # What is scarce for a tier above is scarce here too, so its dual values are a good start.
+            scarce = [k for k in tuple(self._capacity_prices) if k < len(given)]
+            if scarce and max(scarce) + 1 not in linear.tight_tiers:
+                linear.prices += self._searches[max(scarce)].linear.prices
+            self._searches[len(given)] = _TierSearch(linear)
         search = self._searches[len(given)]
         if search.master.given != given:
             search.master.set_given(given)
@@ -280,7 +293,7 @@ class NodeRelaxation:
         master = search.master
         return master.violation < _TOLERANCE and master.objective <= self.bound(master.given) + _TOLERANCE
 
-    def _iterate(self, search: _TierSearch, deadline: Deadline) -> None:
+    def _iterate(self, search: _TierSearch, deadline: Deadline, overrun: Deadline) -> None:
         """Solve the restricted master and price. Then refine the bound, if that is promising.
 
         A knapsack that reaches its work limit contributes only a bound on its optimum. The master's
@@ -290,13 +303,13 @@ class NodeRelaxation:
         if master.patterns:
             for _ in range(_SEQUENTIAL_PASSES):
                 master.solve_restricted()
-                master.improve_patterns(_QUICK_EFFORT // 2, self._random, deadline)
+                master.improve_patterns(_QUICK_EFFORT // 2, self._random, overrun)
         elif self._is_wide:
             for _ in range(_SAMPLED_ITERATIONS):
                 master.solve_restricted()
                 master.price_on(self._random.permutation(self.program.n_types)[:_SAMPLED_NODES])
         master.solve_restricted()
-        if (dual_bound := master.price(_QUICK_EFFORT, deadline)) is None:
+        if (dual_bound := master.price(_QUICK_EFFORT, overrun)) is None:
             return
         search.iterations += 1
         estimate = dual_bound.value(master.given) + master.knapsack_gap

@@ -47,10 +47,11 @@ class LocalSearchMethod(Method):
         self._arrays = arrays
         self.unavailable = False  # whether the kernel or the array model will never be there
         self._constructed = False
+        self._stalled: set[int] = set()  # the tiers whose last turn gained nothing
 
     def exclusion_key(self, tier: int) -> Hashable:
-        """Return a new key: any number of threads may search a tier."""
-        return object()
+        """Let several threads search a tier only once it has stalled: a gain of one discards the others'."""
+        return object() if tier in self._stalled else (self, tier)
 
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is loaded or worth trying to load."""
@@ -80,6 +81,7 @@ class LocalSearchMethod(Method):
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         self._constructed = True
+        (self._stalled.discard if improved else self._stalled.add)(tier)
         self.state.record_improvement(improved)
         return local.best is not None
 

@@ -38,6 +38,8 @@ _BUDGET_PER_VARIABLE: Final = 5e-4
 _SMALL_FORM: Final = 10_000
 # A dive ignores its turn's deadline, and may take this share of the search's remaining time.
 _DIVE_SHARE: Final = 0.7
+# So may an iteration of column generation, which gives no bound if it is cut short.
+_ITERATION_SHARE: Final = 0.3
 # Column generation and dives both use a tier's master LP, so their turns share this `exclusion_key`.
 _MASTER: Final = "master"
 
@@ -81,9 +83,10 @@ class RelaxedMethod(Method):
 
 
 class ColumnGeneration(RelaxedMethod):
-    """Raise a tier's bound. If `urgent`, every tier gets a first bound before other methods have a turn."""
+    """Raise a tier's bound. If `urgent`, a tier gets a first bound before other methods work on it."""
 
     name = "node relaxation"
+    looks_ahead = True
 
     def __init__(self, problem: RelaxedProblem, share: float, *, urgent: bool = False) -> None:
         super().__init__(problem, share)
@@ -119,11 +122,12 @@ class ColumnGeneration(RelaxedMethod):
             return True  # `applies` decides whether to try again
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)
+        overrun = max(deadline, self.state.deadline.fraction(_ITERATION_SHARE))
         plan = problem.assignment(tier)
         # The work is not lost if the costs above change meanwhile: its dual values give a bound for any
         # costs.
         with search_lock_released(needs_costs_above=False):
-            can_improve = relaxation.improve(given, cost, plan, deadline)
+            can_improve = relaxation.improve(given, cost, plan, deadline, overrun)
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound, Source.NODE_RELAXATION)
         return can_improve and bound < cost

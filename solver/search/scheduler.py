@@ -11,15 +11,16 @@ from __future__ import annotations
 
 import threading
 from abc import ABC, abstractmethod
-from collections import Counter, defaultdict
+from collections import defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
+from itertools import product
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
 from ..failures import containing_errors
-from ..turns import Account, tier_weights
+from ..turns import Account, Focus
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator, Sequence
@@ -30,6 +31,10 @@ if TYPE_CHECKING:
 _LONGEST_TURN: Final = 0.35
 # Seconds below which the rest of the time is not divided further.
 _SHORTEST_TURN: Final = 0.3
+# A tier's weight relative to the one before it in the order of the focus, if the method `looks_ahead`; and
+# otherwise, which gives it only the turns of a thread that would be idle.
+_LOOK_AHEAD_WEIGHT: Final = 0.15
+_IDLE_WEIGHT: Final = 1e-3
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -46,11 +51,14 @@ class Method(ABC):
     concurrent : bool
         Whether it may run in any thread; it then computes in `search_lock_released` blocks. The other methods
         run in the calling thread.
+    looks_ahead : bool
+        Whether its work on a tier outlasts a gain above, so that it need not wait for the `Focus`.
     """
 
     name: ClassVar[str]
     time_weight: float = 1.0
     concurrent: bool = False
+    looks_ahead: bool = False
 
     def __init__(self, state: SearchState) -> None:
         self.state = state
@@ -140,9 +148,9 @@ class _Scheduler:
         self._methods = methods
         self.threads = threads
         self._accounts: dict[tuple[Method, int], Account] = defaultdict(Account)
-        self._open_tiers: dict[int, float] = {}  # with their weights, as of the last choice of a turn
-        # The number of turns on a tier that gained nothing. The key is the costs down to that tier.
-        self._stalls: Counter[tuple[int, ...]] = Counter()
+        self._open_tiers: list[int] = []  # as of the last choice of a turn
+        self._exhausted: set[int] = set()  # those on which no method could work then
+        self._focus = Focus()
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self._lock = threading.Condition()
@@ -192,34 +200,54 @@ class _Scheduler:
         if self._withdrawn != self._state.incumbent.withdrawn:  # methods may have stopped at a wrong bound
             self._withdrawn = self._state.incumbent.withdrawn
             self._accounts.clear()
-        costs = self._state.costs
+        costs, gaps, now = self._state.costs, self._state.gaps(), monotonic()
+        self._open_tiers = [tier for tier, gap in enumerate(gaps) if gap > 0]
+        if not (pairs := list(self._free_pairs(is_main=is_main))):
+            return None
+        workable = {tier for _, tier in pairs} | {turn.tier for turn in self._running}
+        # Only the main thread sees all methods.
+        self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
+        tiers = [tier for tier in self._open_tiers if tier not in self._exhausted]
+        order = self._focus.order(tiers, costs, gaps, now, self._state.deadline.at)
         bids = []
-        stalls = {tier: self._stalls[costs[: tier + 1]] for tier in range(len(costs))}
-        self._open_tiers = tier_weights(costs, self._state.gaps(), stalls)
+        for rank, tier in pairs:
+            if self._methods[rank] not in self._failed:
+                with self._guarded(self._methods[rank]):
+                    bids.append(self._bid(rank, tier, order.index(tier), is_main=is_main))
+        # Drop the bids that a method made before it raised an error for a later tier.
+        if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
+            return None
+        _, rank, tier, wanted_seconds = min(bids)
+        method = self._methods[rank]
+        if len(tiers) > 1:
+            wanted_seconds = min(wanted_seconds, max(self._focus.ends_at - now, method.first_budget(tier)))
+        seconds = self._state.deadline.at - now  # all of it, unless something else could use some
+        if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
+            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
+        return _Turn(method, tier, costs[:tier], seconds)
+
+    def _free_pairs(self, *, is_main: bool) -> Iterator[tuple[int, int]]:
+        """Yield the position of each method with each open tier on which this thread could run it now."""
+        costs = self._state.costs
         busy = {turn.method.exclusion_key(turn.tier) for turn in self._running}
-        for rank, method in enumerate(self._methods):
-            for tier, weight in self._open_tiers.items():
-                account = self._accounts[method, tier]
-                account.reset_if_costs_changed(costs[:tier])
-                # A method that could gain no more is skipped until a cost down to its tier changes.
-                if method in self._failed or account.finished_at_costs == costs[: tier + 1]:
-                    continue
+        for (rank, method), tier in product(enumerate(self._methods), self._open_tiers):
+            account = self._accounts[method, tier]
+            account.reset_if_costs_changed(costs[:tier])
+            # A method that could gain no more is skipped until a cost down to its tier changes.
+            if method not in self._failed and account.finished_at_costs != costs[: tier + 1]:
                 with self._guarded(method):
                     is_free = (is_main or method.concurrent) and method.exclusion_key(tier) not in busy
                     if is_free and method.applies(tier):
-                        budget = method.first_budget(tier)
-                        urgent = is_main and method.is_urgent(tier)
-                        debt = 0 if urgent else account.debt(budget, method.time_weight * weight)
-                        bids.append(_Bid(debt, rank, tier, seconds=account.budget_multiplier * budget))
-        # Drop the bids that a method made before it raised an error for a later tier.
-        bids = [bid for bid in bids if self._methods[bid.rank] not in self._failed]
-        if not bids:
-            return None
-        _, rank, tier, wanted_seconds = min(bids)
-        seconds = self._state.deadline.remaining  # all of it, unless something else could use some
-        if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
-            seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
-        return _Turn(self._methods[rank], tier, costs[:tier], seconds)
+                        yield rank, tier
+
+    def _bid(self, rank: int, tier: int, distance: int, *, is_main: bool) -> _Bid:
+        """Return a method's bid for a tier that is `distance` places after the focus."""
+        method = self._methods[rank]
+        account, budget = self._accounts[method, tier], method.first_budget(tier)
+        weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
+        is_urgent = is_main and not (distance and method.looks_ahead) and method.is_urgent(tier)
+        debt = 0 if is_urgent else account.debt(budget, method.time_weight * weight)
+        return _Bid(debt, rank, tier, seconds=account.budget_multiplier * budget)
 
     def _take(self, turn: _Turn) -> None:
         """Run a turn, and record its time and gains."""
@@ -241,8 +269,7 @@ class _Scheduler:
             self._running.remove(turn)
             _current.reset(token)
         account.record(monotonic() - start - turn.waited, gained=tally.gains > 0)
-        if not tally.gains:
-            self._stalls[state.costs[: turn.tier + 1]] += 1
+        self._focus.turns_since_gain += turn.tier == self._focus.tier
 
     @contextmanager
     def released(self, turn: _Turn, *, needs_costs_above: bool) -> Iterator[None]:

@@ -1,6 +1,7 @@
 """The division of time among methods and tiers, with fake methods and an injected clock."""
 
 from collections import Counter
+from itertools import groupby
 
 import pytest
 from support.builders.core import cluster, node, pod
@@ -13,7 +14,7 @@ from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method, schedule
 from kubestow.solver.search.state import SearchState
-from kubestow.solver.turns import Account, tier_weights
+from kubestow.solver.turns import Account, Focus
 
 LIMIT = 60.0
 
@@ -103,10 +104,18 @@ class Late(Idle):
         raise OutOfTime
 
 
-def test_every_method_tries_every_tier_in_first_quarter():
-    search = FakeSearch(500, 500, 500).run(Gaining, Idle)
-    early = {(name, tier) for start, name, tier, _ in search.turns if start < LIMIT / 4}
-    assert early == {(name, tier) for name in ("gaining", "idle") for tier in range(3)}
+def test_tiers_get_their_turns_from_the_top_and_every_method_tries_each():
+    turns = FakeSearch(500, 500, 500).run(Gaining, Idle).turns
+    assert [tier for tier, _ in groupby(tier for _, _, tier, _ in turns)][:4] == [0, 1, 2, 0]
+    assert len({(name, tier) for _, name, tier, _ in turns}) == 6
+
+
+def test_a_method_whose_work_outlasts_gains_above_does_not_wait_for_the_focus():
+    class Bounding(Idle):
+        name, looks_ahead = "bounding", True
+
+    turns = [(name, tier) for _, name, tier, _ in FakeSearch(500, 500, 0).run(Idle, Bounding).turns]
+    assert ("idle", 0) in turns[turns.index(("bounding", 1)) : turns.index(("idle", 1))]
 
 
 def test_turns_use_the_whole_time_limit_and_no_more():
@@ -142,7 +151,7 @@ def test_the_search_ends_once_no_turn_can_gain(kind):
 def test_an_exhausted_method_runs_again_after_the_tier_above_has_changed():
     class ClosingFirstTierLate(Idle):
         def finish_turn(self, tier):
-            if self.state.now > LIMIT / 4:
+            if self.state.now > LIMIT / 2:
                 self.state.open_gaps[0] = 0
             return True
 
@@ -176,22 +185,21 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
     }
 
 
-def test_only_open_tiers_have_a_weight():
-    weights = tier_weights(values=[1000] * 4, gaps=[0, 5, 500, 500], stalls={})
-    assert weights.keys() == {1, 2, 3}
-    assert weights[1] > weights[2] > weights[3]
+@pytest.mark.parametrize("gap, gain, seconds", [(500, 1, 50), (500, 0, 20), (5, 0, 14)])
+def test_a_tier_keeps_the_focus_while_it_gains_for_up_to_half_of_the_time(gap, gain, seconds):
+    focus = Focus()
+    tiers = []
+    for now in range(60):
+        tiers.append(focus.order([0, 1], [1000, 1000], [gap - gain * now, 500], now, end=100)[0])
+        focus.turns_since_gain += 1
+    assert tiers.index(1) == seconds
 
 
-def test_stalled_tier_yields_time_to_the_tier_below():
-    """A stall is a turn without a gain. Only a nearly closed tier ends up with less time than the next."""
-
-    def weight_ratio(gap, stalls):
-        """Return the second tier's weight relative to the first, which has this gap and these stalls."""
-        weights = tier_weights(values=[1000, 1000], gaps=[gap, 500], stalls={0: stalls})
-        return weights[1] / weights[0]
-
-    assert weight_ratio(gap=500, stalls=0) < weight_ratio(gap=500, stalls=10**6) < 1
-    assert weight_ratio(gap=5, stalls=0) < 1 < weight_ratio(gap=5, stalls=10**6)
+def test_the_focus_returns_to_a_tier_that_a_gain_above_has_reopened():
+    focus = Focus()
+    focus.order([0, 2], [9, 9, 9], [5, 0, 5], now=0, end=100)
+    assert focus.order([0, 2], [9, 9, 9], [5, 0, 5], now=50, end=100) == [2, 0]
+    assert focus.order([0, 1, 2], [8, 12, 9], [4, 2, 5], now=51, end=100) == [1, 2, 0]
 
 
 def test_a_change_above_a_tier_forgives_its_idle_turns():
