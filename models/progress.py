@@ -1,6 +1,10 @@
 """The progress interface that every long-running step reports to."""
 
-from typing import Protocol
+from collections.abc import Callable
+from typing import Final, Protocol
+
+BACKGROUND_WORK: Final[dict[str, Callable[[], bool]]] = {}
+"""Work of this process that belongs to no step, by its description, with a test of whether it is running."""
 
 
 class ProgressListener(Protocol):

@@ -8,6 +8,7 @@ from typing import IO, Final, NamedTuple, Protocol, Self
 
 from rich.text import Text
 
+from ...models.progress import BACKGROUND_WORK
 from ...solver.options import Progress
 from .output import console
 
@@ -128,7 +129,10 @@ class ProgressReport:
     def _line(self, start: float) -> Text:
         progress, updated = self._latest
         now = time.monotonic()
-        return Text(describe(progress, now - start, now - updated))
+        background = "".join(
+            f" ({work})" for work, is_running in BACKGROUND_WORK.copy().items() if is_running()
+        )
+        return Text(describe(progress, now - start, now - updated) + background)
 
 
 def describe(progress: Progress | Step | None, seconds: float, age: float = 0.0) -> str:

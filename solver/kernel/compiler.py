@@ -17,6 +17,9 @@ from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
+import numpy as np
+
+from ...models.progress import BACKGROUND_WORK
 from ..work import is_metering
 from . import (
     assignment,
@@ -71,6 +74,8 @@ _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
 _MIN_SECONDS_TO_LOAD: Final = 0.5
 _MIN_SECONDS_TO_COMPILE: Final = 120.0
 
+_COMPILING: Final = "compiling the search, once, for about a minute"
+
 _lock: Final = threading.Lock()
 _loaded: dict[str, Kernel] = {}
 
@@ -96,6 +101,11 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
     return None
 
 
+def load_kernel_for_tiny_task(module: ModuleType) -> Kernel:
+    """Return a module's `run_task`, interpreted unless it is loaded: that is faster than importing Numba."""
+    return _loaded.get(module.__name__) or np.errstate(all="ignore")(module.run_task)
+
+
 def is_compiling() -> bool:
     """Whether this process has started a compiler that is still running."""
     has_started = start_compiler.cache_info().currsize > 0  # it is cached, so a second call starts nothing
@@ -105,6 +115,7 @@ def is_compiling() -> bool:
 @cache
 def start_compiler() -> subprocess.Popen[bytes]:
     """Start the process that fills the cache. It outlives a short run, for the benefit of the next one."""
+    BACKGROUND_WORK[_COMPILING] = is_compiling
     null = subprocess.DEVNULL
     command = [sys.executable, "-P", "-m", "kubestow.solver.kernel.compiler"]
     return subprocess.Popen(command, stdin=null, stdout=null, stderr=null)
@@ -192,6 +203,7 @@ def _compile(dispatcher: Any, *, compiling: bool) -> None:
         def on_start(self, event: object) -> None:
             if not compiling:
                 raise _NotCached
+            BACKGROUND_WORK[_COMPILING] = _lock.locked
 
         def on_end(self, event: object) -> None: ...
 

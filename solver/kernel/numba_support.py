@@ -106,7 +106,9 @@ def entry_signature(entry: Any) -> tuple[Any, ...]:
 def enable_checked_cache(dispatcher: Any) -> None:
     """Cache a kernel with a checksum. Damaged machine code would load, and then crash the process."""
     dispatcher.enable_caching()
-    files = dispatcher._cache._cache_file  # noqa: SLF001
+    store = dispatcher._cache  # noqa: SLF001
+    store.load_overload = store._load_overload  # noqa: SLF001 - without importing what only compiling needs
+    files = store._cache_file  # noqa: SLF001
     dump = files._dump  # noqa: SLF001
     files._dump = lambda content: pickle.dumps(_Checksummed(dump(content)))  # noqa: SLF001
 

@@ -1,10 +1,13 @@
 """The cache of the compiled kernels, and runs without them."""
 
+import io
 import os
 import subprocess
 import sys
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -13,6 +16,7 @@ from support.docs.import_graph import graph
 from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
+from kubestow.reports.terminal.progress import ProgressReport
 from kubestow.solver.api import solve
 from kubestow.solver.deadline import NEVER
 from kubestow.solver.kernel import compiler, relaxation, search
@@ -159,3 +163,11 @@ def test_compile_note_is_absent_if_kernel_is_skipped_otherwise(cause, monkeypatc
         monkeypatch.setattr(array_search, "_MAX_AMOUNT", 0)
     plan = solve(CROWDED, replace(OPTIONS, work_limit=0.2 if cause == "no time to load it" else 5))
     assert (plan.status, plan.notes) == ("FEASIBLE", ())
+
+
+def test_the_progress_line_says_when_the_search_is_being_compiled(monkeypatch):
+    process, report = Mock(poll=Mock(side_effect=[None, 0])), ProgressReport(io.StringIO())
+    monkeypatch.setattr(compiler.subprocess, "Popen", lambda *_, **__: process)
+    monkeypatch.setattr(compiler, "start_compiler", cache(compiler.start_compiler.__wrapped__))
+    compiler.start_compiler()
+    assert ["compiling the search" in str(report._line(0)) for _ in range(2)] == [True, False]  # noqa: SLF001
