@@ -392,6 +392,8 @@ RENAMED: Final[dict[str, str]] = {
     "commands.inputs:notes_of": "api.legacy:notes_of",
     "commands.inputs:with_notes": "api.legacy:with_notes",
     "solver.why.clock:LEAST": "planners.diagnosis.why.placeable:MIN_SECONDS",
+    "solver.api:PLAN_DOCUMENT_PHASE": "solver.round_run:PLAN_DOCUMENT_PHASE",
+    "solver.decomposition.part_search:SharedRound": "solver.engines.shared_round:SharedRound",
     "solver.deadline:until": "api.legacy:until",
     "solver.model.interrupts:run_or_leave": "api.legacy:run_or_leave",
     "commands.inputs:effort_of": "read_search_options",

@@ -74,6 +74,8 @@ def _report(spec: BenchSpec, options: argparse.Namespace) -> None:
             page.IMAGES.mkdir(exist_ok=True)
             spec.draw(rows, page.image_path(spec))
         page.write_section(spec.name, page.section(spec, rows))
+    if faults := sum(row.get("faults", 0) for row in rows):
+        sys.exit(f"{spec.name}: {faults} faults")
 
 
 if __name__ == "__main__":

@@ -12,8 +12,9 @@ from kubestow.instances.traces.openb import load_openb
 from kubestow.instances.traces.openb_options import OpenbOptions
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
-from kubestow.solver.api import PLAN_DOCUMENT_PHASE, load_solver, solve
+from kubestow.solver.api import load_solver, solve
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.round_run import PLAN_DOCUMENT_PHASE
 
 from .openb import TRACE
 from .registry import BenchSpec, Column, register

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, Literal, Self
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import SerializerFunctionWrapHandler, model_serializer
 
@@ -256,13 +256,6 @@ class Plan(DocumentModel):
     def asked(self) -> list[Step]:
         """Return the steps in the order in which they are sent to an API server."""
         return in_request_order(self.steps, {e.pod for e in self.evictions if e.violates})
-
-    def with_certificates(self, certificates: Iterable[Certificate]) -> Self:
-        """Return the plan with further verified certificates."""
-        by_tier = {each.tier: each for each in (*self.certificates, *certificates)}
-        tiers = (t.model_copy(update={"proof": "certified"}) if t.name in by_tier else t for t in self.tiers)
-        ordered = (by_tier[tier.name] for tier in self.tiers if tier.name in by_tier)
-        return self.model_copy(update={"tiers": tuple(tiers), "certificates": tuple(ordered)})
 
     def placed(self) -> dict[str, str]:
         """Pod -> node of every pod that the plan places, bound or nominated."""

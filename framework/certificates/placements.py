@@ -124,9 +124,12 @@ class PlacementLimits:
         model = self._model
         copies = np.zeros(model.masks.shape, dtype=np.int64)
         fitting: dict[bytes, Ints] = {}
+        by_dimension = free.T.copy()
         for cls, demand in enumerate(model.demand):
             if (key := demand.tobytes()) not in fitting:
-                fitting[key] = (free[:, demand > 0] // demand[demand > 0]).min(axis=1, initial=2**31)
+                fitting[key] = (by_dimension[demand > 0] // demand[demand > 0, None]).min(
+                    axis=0, initial=2**31
+                )
             constraints = hard_constraints(model.cluster, model.classes[cls][0])
             has_topology_keys = nodes_with_keys(model.cluster, constraints)
             copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & has_topology_keys)

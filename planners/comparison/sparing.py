@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ...solver.plans.objective import ObjectiveVector
     from ...solver.plans.outcome import SolvedRound
 
-_TIME_FACTOR: Final = 1.5
+_TIME_FACTOR: Final = 0.75
 """The time for up to three passes over the plan, as a multiple of the time to build and replay it."""
 
 

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from typing import TYPE_CHECKING, Any, Final
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
 
-from ...framework.build import build_cluster
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors
 from ..plans.objective import evaluate_outcome
@@ -20,34 +19,12 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.plan import MethodStats
     from ...models.search_point import SearchPoint
-    from ...models.snapshot import Snapshot
-    from ..options import Progress, SolveOptions
+    from ..engines.shared_round import SharedRound
+    from ..options import Progress
     from ..plans.outcome import Outcome
 
 #: Seconds for a part whose turn comes when time is up.
 MIN_SECONDS: Final = 0.01
-
-
-@dataclass(frozen=True)
-class SharedRound:
-    """The data that all parts share.
-
-    `cached_cluster` is empty or holds the indexed cluster. It is not pickled: other processes rebuild it.
-    """
-
-    snapshot: Snapshot
-    options: SolveOptions
-    cached_cluster: list[Cluster] = field(default_factory=list, compare=False)
-
-    def __getstate__(self) -> dict[str, Any]:
-        return {"snapshot": self.snapshot, "options": self.options, "cached_cluster": []}
-
-    @property
-    def cluster(self) -> Cluster:
-        """The whole cluster."""
-        if not self.cached_cluster:
-            self.cached_cluster.append(build_cluster(self.snapshot))
-        return self.cached_cluster[0]
 
 
 @dataclass(frozen=True)

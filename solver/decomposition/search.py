@@ -36,6 +36,7 @@ from .. import failures
 from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
+from ..engines.shared_round import SharedRound
 from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
@@ -50,7 +51,6 @@ from .outcomes import restrict, unite
 from .part_search import (
     PartResult,
     PartTask,
-    SharedRound,
     search_part,
     unsearched_part,
     with_admissibility_in_part,
@@ -124,7 +124,9 @@ def search_round(
         with suppress(OutOfTime), deadline.enforced():
             parts = find_parts(problem, options.prefer)
         weight = sum(part.weight for part in parts)
-        parts = merged(parts, max(MIN_PART_WEIGHT if min_weight is None else min_weight, weight // MAX_PARTS))
+        if min_weight is None:  # each part's search first passes over all running pods
+            min_weight = MIN_PART_WEIGHT * max(1, len(cluster.bound) // 100)
+        parts = merged(parts, max(min_weight, weight // MAX_PARTS))
     if len(parts) < 2:
         search = RoundSearch(
             problem, options, progress, start, listener=listener, baseline=baseline, audit=audit

@@ -20,8 +20,12 @@ if TYPE_CHECKING:
     from multiprocessing.connection import Connection
     from types import FrameType
 
+    from ..deadline import Deadline
     from ..options import SolveOptions
     from .base import Engine, PartListener, Work
+
+
+_MAX_WAIT_SECONDS = 1e6  # a longer timeout overflows
 
 
 def require_engine(options: SolveOptions) -> None:
@@ -30,6 +34,12 @@ def require_engine(options: SolveOptions) -> None:
         from .dask_engine import require_dask
 
         require_dask(options.dask)
+
+
+def has_spare_core(options: SolveOptions) -> bool:
+    """Whether a stage may run in a process of its own. A daemon may have no children."""
+    has_core = options.workers > 1 and options.work_limit is None and options.engine == "local"
+    return has_core and not multiprocessing.current_process().daemon
 
 
 @contextmanager
@@ -165,6 +175,14 @@ class BackgroundTask(Processes):
     def is_busy(self) -> bool:
         """Whether it runs, and has no message waiting."""
         return any(not connection.poll() for connection in self._running)
+
+    def last_report(self, deadline: Deadline) -> Any:
+        """Wait for its end or a deadline, and return its latest report; None if there is none."""
+        latest = None
+        while self._running and wait(list(self._running), min(max(deadline.remaining, 0), _MAX_WAIT_SECONDS)):
+            latest = self.receive() or latest
+        self.close()
+        return latest
 
     def receive(self) -> Any:
         """Wait for its next report or its result; None if the process has ended without one."""

@@ -55,14 +55,13 @@ def build_plan(
         Each tier's bound; None for the greedy baseline, which proves nothing.
     """
     keys, names = [p.key for p in cluster.pods], cluster.node_names
-    tiers = tiers_of(valuation, bounds)
     evictions = _evictions(cluster, outcome, valuation)
     domains = placements_of(cluster, outcome.placed, outcome.victims)
     steps = steps_of(cluster, outcome)
     end = end_state(cluster, outcome)
     violating = {e.pod for e in evictions if e.violates}
     unbound_in_input = (*cluster.pending, *cluster.gated, *cluster.untried)
-    return Plan(
+    plan = Plan(
         conditions=conditions_of(
             cluster.snapshot,
             ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input),
@@ -70,9 +69,8 @@ def build_plan(
         ),
         instance=cluster.snapshot.name,
         scheduler=scheduler,
-        status="OPTIMAL" if all(t.proven for t in tiers) else "FEASIBLE",
-        tiers=tiers,
-        certificates=tuple(bound.certificate for bound in (bounds or {}).values() if bound.certificate),
+        status="FEASIBLE",
+        tiers=(),
         steps=steps,
         bindings=tuple(
             Binding(pod=keys[i], node=names[n])
@@ -106,6 +104,15 @@ def build_plan(
         weight_by=cluster.snapshot.weight_by,
         stats=stats,
     )
+    return with_bounds(plan, valuation, bounds or {})
+
+
+def with_bounds(plan: Plan, valuation: ObjectiveVector, bounds: Mapping[str, Bound]) -> Plan:
+    """Return a plan with the tiers, status and certificates that follow from some bounds."""
+    tiers = tiers_of(valuation, bounds)
+    status = "OPTIMAL" if all(tier.proven for tier in tiers) else "FEASIBLE"
+    certificates = tuple(bound.certificate for bound in bounds.values() if bound.certificate)
+    return plan.model_copy(update={"tiers": tiers, "status": status, "certificates": certificates})
 
 
 def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -> tuple[Eviction, ...]:

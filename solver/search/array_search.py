@@ -27,7 +27,7 @@ from ..arrays.model import OUT, ArrayModel, build_model
 from ..deadline import Deadline, monotonic, uninterrupted
 from ..kernel import relaxation as relaxation_kernel
 from ..kernel import search as search_kernel
-from ..kernel.compiler import load_kernel
+from ..kernel.compiler import Kernel, load_kernel, load_kernel_for_tiny_task
 from ..local.search import LocalSearch
 from ..node_relaxation.relaxation import NodeRelaxation
 from ..ordering.decoding import apply_and_fill, salvage
@@ -35,6 +35,7 @@ from ..plans.apply import new_allocations
 from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
+from ..work import is_metering
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -49,12 +50,18 @@ if TYPE_CHECKING:
 
 # Seconds to decode one step, until that has been measured.
 _DECODING_PER_STEP: Final = 1e-4
-# The time between two decodings, as a multiple of the time that one takes.
+# The time between two decodings, as a multiple of the time that one takes. It doubles with each
+# solution that passes the filters, since decoding stops all threads.
 _DECODING_INTERVAL: Final = 8
+_MAX_DECODING_INTERVAL: Final = 32
 # The time kept for the last decoding, as a multiple of its estimate.
 _DECODING_MARGIN: Final = 1.5
 # With fewer seconds left, there may be no time to load a kernel, so the user is not told that it is missing.
 _LOADING_SECONDS: Final = 0.6
+# The share of the time for one turn of `bound_open_tiers`.
+_BOUNDING_TURN: Final = 0.3
+# The pairs of a pod and a node up to which a certificate needs no compiled kernel.
+_TINY_ROUND: Final = 150
 # Amounts must be exact as floats.
 _MAX_AMOUNT: Final = 2**52
 # If more than this share of the pending pods is pinned (`ArraySearch`), local search no longer counts as
@@ -94,7 +101,10 @@ def new_relaxation(
     problem: Problem, seed: int, deadline: Deadline, *, optional: bool = False
 ) -> NodeRelaxation | None:
     """Return a round's node relaxation, or None if it has no array model or the kernel is not ready."""
-    kernel = load_kernel(relaxation_kernel, deadline, optional=optional)
+    if optional and len(problem.cluster.pods) * problem.cluster.n_nodes <= _TINY_ROUND and not is_metering():
+        kernel: Kernel | None = load_kernel_for_tiny_task(relaxation_kernel)
+    else:
+        kernel = load_kernel(relaxation_kernel, deadline, optional=optional)
     if kernel is None or (model := array_model(problem)) is None:
         return None
     return NodeRelaxation(model, kernel, seed)
@@ -108,11 +118,21 @@ def bound_open_tiers(relaxation: NodeRelaxation, incumbent: Incumbent, deadline:
     costs = [
         model.costs.cost_of_value(tier, incumbent.value(name)) for tier, name in enumerate(names, start=1)
     ]
-    open_tiers = [k for k, name in enumerate(names) if incumbent.bound(name) != incumbent.value(name)]
-    for done, k in enumerate(open_tiers):
-        relaxation.improve(costs[:k], costs[k], start, deadline.fraction(1 / (len(open_tiers) - done)))
+    spent = dict.fromkeys(range(len(names)), deadline.remaining * _BOUNDING_TURN)
+
+    def urgency(k: int) -> float:
+        """Return a tier's relative gap for each second that it has had."""
+        value, bound = incumbent.value(names[k]), incumbent.bound(names[k]) or 0
+        return abs(value - bound) / max(value, bound, 1) / spent[k]
+
+    while spent and not deadline.expired and urgency(k := max(spent, key=urgency)):
+        begin = monotonic()
+        can_rise = relaxation.improve(costs[:k], costs[k], start, deadline.fraction(_BOUNDING_TURN), deadline)
         bound = model.costs.value_of_cost(k + 1, relaxation.bound(costs[:k]))
         incumbent.add_bound(Bound(names[k], bound, Source.NODE_RELAXATION, incumbent.valuation.costs[:k]))
+        spent[k] += monotonic() - begin
+        if not can_rise or Source.NODE_RELAXATION in incumbent.withdrawn:
+            del spent[k]
 
 
 class ArraySearch:
@@ -136,13 +156,13 @@ class ArraySearch:
         self._loaded: Outcome | None = None  # the last plan that local search knows
         self._decoded: Solution | None = None  # the last solution that was decoded
         self._decoding_per_step = _DECODING_PER_STEP
-        self._decoded_at = monotonic()
+        self._decoded_at, self._decoding_interval = monotonic(), _DECODING_INTERVAL
         self._end = state.deadline  # `refresh_costs` shortens the state's deadline, to leave time to decode
 
     def end_by(self, deadline: Deadline) -> None:
-        """Bring the end of the search forward."""
-        self._end = min(self._end, deadline)
-        self._state.deadline = min(self._state.deadline, deadline)
+        """Move the end of the search."""
+        self._state.deadline = deadline.reserving(self._end.at - self._state.deadline.at)
+        self._end = deadline
 
     @cached_property
     def n_tiers(self) -> int:
@@ -250,7 +270,7 @@ class ArraySearch:
             costs = candidate.costs[: self.n_tiers][: state.options.tiers]
             is_optimal = all(cost <= self._lower_bound(costs[:k]) for k, cost in enumerate(costs))
             state.deadline = self._end.reserving(_DECODING_MARGIN * seconds)
-            if is_optimal or monotonic() - self._decoded_at >= _DECODING_INTERVAL * seconds:
+            if is_optimal or monotonic() - self._decoded_at >= self._decoding_interval * seconds:
                 self.commit_candidate()
                 # Other threads may have found a better solution meanwhile, unless this one is optimal.
                 candidate = None if is_optimal else self._candidate()
@@ -291,6 +311,8 @@ class ArraySearch:
         self._decoded = solution
         is_valid = self._offer_if_valid(attempt)
         self._decoding_per_step = (monotonic() - start) / max(len(attempt.moves), 1)
+        longer = min(2 * self._decoding_interval, _MAX_DECODING_INTERVAL)
+        self._decoding_interval = longer if is_valid else _DECODING_INTERVAL
         if not is_valid:  # keep its valid steps, and let the filters place the rejected pods
             allocations = new_allocations(state.problem.state, attempt.end)
             moves = salvage(state.problem, attempt.moves, allocations)

@@ -15,7 +15,7 @@ from ...framework.certificates.claims import certifiable
 from ...models.plan import Tier
 from ...models.tiers import CUSTOM_TIERS
 from ..arrays.decoding import assignment_of
-from ..deadline import Deadline, OutOfTime, monotonic
+from ..deadline import NEVER, Deadline, OutOfTime, monotonic
 from ..failures import containing_errors
 from ..plans.bound import Bound, Source
 from ..proofs.prover import Prover, costs_in
@@ -70,12 +70,12 @@ class Audit:
         self._challenged: set[tuple[int, ...]] = set()
 
     @contextmanager
-    def spending(self, share: float) -> Iterator[Deadline]:
+    def spending(self, share: float, *, enforced: bool = True) -> Iterator[Deadline]:
         """Run a block on a share of the remaining allowance. A timeout or an internal error ends only it."""
         with refunded():
             start = monotonic()
             deadline = Deadline(start + share * self.seconds)
-            with containing_errors(), suppress(OutOfTime), deadline.enforced():
+            with containing_errors(), suppress(OutOfTime), (deadline if enforced else NEVER).enforced():
                 yield deadline
             self.seconds -= monotonic() - start
 

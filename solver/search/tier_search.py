@@ -77,6 +77,7 @@ class RoundSearch:
         self._audit = self.audit or Audit(self.problem.cluster, self.options)
         self._record = Record(self.start)
         self._arrays = ArraySearch(self.state)
+        self._awaits_baseline = self.baseline is not None
         if self.baseline is not None:
             self.state.is_core_lent = self.baseline.is_busy
         self._local = LocalSearchMethod(self.state, self._arrays)
@@ -170,14 +171,15 @@ class RoundSearch:
     def _between_turns(self) -> None:
         """Take in greedy's outcome if it has arrived, and check new bounds."""
         state = self.state
-        if self.baseline is not None and not self.baseline.is_busy():
+        if self.baseline is not None:
             with uninterrupted():
-                outcome, value, deadline = self.baseline.result()
-            self._arrays.end_by(deadline)
-            if value.costs < state.costs:
-                self._consider(outcome)
-            self.baseline = None
-            state.refresh_costs()
+                self._arrays.end_by(self.baseline.deadline(state.incumbent.valuation))
+                if self._awaits_baseline and not self.baseline.is_busy():
+                    self._awaits_baseline = False
+                    outcome, value = self.baseline.result()
+                    if value.costs < state.costs:
+                        self._consider(outcome)
+                        state.refresh_costs()
         self._check_bounds()
 
     def _check_bounds(self, *, is_last: bool = False) -> None:

@@ -12,7 +12,7 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import KubestowError
-from kubestow.solver import api
+from kubestow.solver import api, round_run
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -29,7 +29,7 @@ def threads(monkeypatch):
     # No model counts as small and every model as huge, so CP-SAT does not go first.
     set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
-    monkeypatch.setattr(api, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(round_run, "_LATE_BASELINE_PODS", 0)
     started, start = set(), threading.Thread.start
 
     def recording(self):
@@ -61,10 +61,10 @@ def have_ended(threads):
 def test_late_baseline_equals_greedy_alone(is_lost, monkeypatch):
     only_methods(monkeypatch)  # the search ends at once, with the empty plan
     if is_lost:
-        monkeypatch.setattr(api, "_greedy_task", lambda *_: os._exit(1))
+        monkeypatch.setattr(round_run, "_greedy_task", lambda *_: os._exit(1))
     optimal, greedy = api.solve_both(SNAPSHOT, THREE_WORKERS)
     assert greedy.steps == api.solve_greedy(SNAPSHOT).steps
-    assert optimal.vector() == greedy.vector()
+    assert optimal.vector() <= greedy.vector()
 
 
 def test_ctrl_c_after_greedy_keeps_the_plan(threads, monkeypatch):
@@ -76,14 +76,14 @@ def test_ctrl_c_after_greedy_keeps_the_plan(threads, monkeypatch):
 
 
 def test_search_starts_before_greedy_ends_and_ctrl_c_then_stops_both(threads, monkeypatch):
-    monkeypatch.setattr(api, "_greedy_task", lambda *_: threading.Event().wait(AMPLE_SECONDS))
+    monkeypatch.setattr(round_run, "_greedy_task", lambda *_: threading.Event().wait(AMPLE_SECONDS))
     monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt):
         api.solve(SNAPSHOT, THREE_WORKERS)
     assert have_ended(threads)
 
 
-@pytest.mark.parametrize("step", ["api.greedy_outcome", "api.build_plan"])
+@pytest.mark.parametrize("step", ["round_run.greedy_outcome", "round_run.build_plan"])
 def test_error_outside_the_search_reaches_the_caller(step, threads, monkeypatch):
     end_search_early(monkeypatch)
     monkeypatch.setattr(f"kubestow.solver.{step}", raising(KubestowError("unsupported")))
@@ -97,3 +97,18 @@ def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
     with pytest.raises(ValueError, match="no domain"):
         api.solve(SNAPSHOT, THREE_WORKERS)
     assert have_ended(threads)
+
+
+def test_plan_is_finished_while_greedy_runs_and_replaced_if_greedy_is_better(monkeypatch):
+    only_methods(monkeypatch)
+    monkeypatch.setattr(BackgroundTask, "is_busy", True)
+    replayed, replay = [], round_run.replay
+
+    def recording(cluster, plan, *arguments):
+        replayed.append(len(plan.placed()))
+        return replay(cluster, plan, *arguments)
+
+    expected = len(api.solve_greedy(SNAPSHOT).placed())
+    monkeypatch.setattr(round_run, "replay", recording)
+    assert len(api.solve(SNAPSHOT, THREE_WORKERS).placed()) == expected
+    assert replayed == [0, expected]

@@ -1,0 +1,509 @@
+"""The stages of one round, and their timing (docs/model.md).
+
+    indexing ─┬─ search ─┬─ polishing, output ──┬─ plan
+              └─ greedy  └─ final bounds ───────┘
+
+On a large round the lower row runs in other processes; otherwise the stages run one after another.
+*Polishing* undoes needless evictions and moves pods to preferred nodes. *Output* is building the plan
+document and replaying it. Greedy and output always finish, so the search leaves time for them.
+"""
+
+from __future__ import annotations
+
+import sys
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+
+from ..framework.build import build_cluster
+from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
+from ..framework.rules.supported import require_supported
+from ..models.errors import InternalError, Unreplayed, is_interrupt
+from ..models.extensions import blamed
+from ..models.memory import collection_paused
+from ..models.plan import Plan, Stats
+from ..models.progress import ignore_progress
+from .backends.interrupts import run_to_the_end
+from .deadline import Deadline, monotonic
+from .engines.engine import BackgroundTask, has_spare_core, require_engine
+from .engines.shared_round import SharedRound
+from .failures import collecting_errors, containing_errors, report
+from .ordering.pdb_order import compliant_victims_first
+from .plans.document import build_plan, with_bounds
+from .plans.effort import Duration, Stopwatch, seconds_to_finish
+from .plans.greedy_baseline import greedy_outcome
+from .plans.objective import end_state, evaluate_outcome
+from .plans.outcome import Outcome, SolvedRound
+from .plans.replay import ReplayFailure, replay
+from .record import progress_of
+from .warm import COLD, WarmStart
+from .work import is_metering, metering
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ..framework.index.cluster import Cluster
+    from ..models.progress import ProgressListener
+    from ..models.snapshot import Snapshot
+    from .decomposition.search import RoundResult
+    from .options import ProgressCallback, SolveOptions
+    from .plans.objective import ObjectiveVector
+    from .search.audit import Audit
+    from .search.final_bounds import FinalBounds
+    from .search.late_baseline import LateBaseline
+
+
+def with_unmet(solved: SolvedRound) -> SolvedRound:
+    """Add the count of pods with unmet soft constraints to a round's plan."""
+    unmet = unmet_soft_constraints(solved.cluster, solved.end, solved.outcome.placed)
+    return replace(solved, plan=solved.plan.model_copy(update={"unmet_soft_constraints": unmet}))
+
+
+class _GreedyRun(NamedTuple):
+    """Greedy's result. `duration` includes indexing, and `output_seconds` is an estimate, if one was made."""
+
+    outcome: Outcome
+    value: ObjectiveVector
+    duration: Duration
+    output_seconds: float | None = None
+
+
+def _greedy_task(shared: SharedRound, needs_plan: bool, send: Callable[[_GreedyRun], None]) -> Plan | None:
+    """Report greedy's run from a child process, and then build its plan if that is needed."""
+    round_ = RoundRun(shared.snapshot, shared.options, ignore_progress, 0.0, cluster=shared.cluster)
+    run = round_.greedy_run
+    send(run._replace(output_seconds=seconds_to_finish(shared.cluster, run.outcome, run.duration)))
+    return with_unmet(round_.greedy()).plan if needs_plan else None
+
+
+#: The phase that builds the plan document, before the replay.
+PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
+
+# The largest shares of the time limit that the search for plans leaves: for output, and for each of polishing
+# and the caller's work on the plan.
+_MAX_OUTPUT_SHARE: Final = 0.5
+_MAX_OPTIONAL_SHARE: Final = 0.1
+# So that a quick answer does not wait, polishing gets at most some seconds plus a share of greedy's time, and
+# certificates some seconds or that share of the run so far.
+_POLISH_SECONDS: Final = 2.0
+_CERTIFY_SECONDS: Final = 6.0
+_ELAPSED_SHARE: Final = 0.25
+# Even if no time is left, these seconds go to moving pods, and to undoing needless evictions.
+_MIN_POLISH_SECONDS: Final = 0.1
+_MIN_REPRIEVE_SECONDS: Final = 1.0
+
+# The time in which the caller explains and prints a plan, as a share of that for output.
+_PRESENTING_SHARE: Final = 0.35
+# With at least these seconds of output, a process for the final bounds is worth starting.
+_OVERLAP_SECONDS: Final = 0.3
+# With at least this many pending pods, greedy is slow enough that it runs beside the search.
+_LATE_BASELINE_PODS: Final = 1_000
+# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
+_LATE_SHARE: Final = 0.1
+_LATE_SECONDS: Final = 2.0
+# The time limit of a search for which no time is left; a limit must be positive.
+_INSTANT: Final = 1e-6
+
+
+class RoundRun:
+    """One round. The constructor starts the clock, and indexes the `cluster` unless it is given.
+
+    `greedy` and `optimal` share one run of greedy. `start_greedy` may start a process, so use the object as a
+    context manager. The other arguments are those of `solve_round`.
+    """
+
+    def __init__(
+        self,
+        snapshot: Snapshot,
+        options: SolveOptions,
+        listener: ProgressListener,
+        waited: float,
+        after: SolvedRound | None = None,
+        like: Cluster | None = None,
+        *,
+        cluster: Cluster | None = None,
+        follow_up: Callable[[Cluster], float] | None = None,
+    ) -> None:
+        self._follow_up = follow_up
+        self._options = options
+        self._after = after
+        self._listener = listener
+        self._loading_seconds = waited
+        self._start = monotonic()
+        self._stopwatch = Stopwatch()
+        self._interrupted = False
+        self._processes = ExitStack()
+        self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
+        snapshot = options.applied_to(snapshot)
+        self._cluster = cluster or build_cluster(
+            snapshot, listener, like=like if after is None else after.cluster
+        )
+        require_supported(self._cluster)
+        self._task: BackgroundTask | None = None
+        self._late_baseline: LateBaseline | None = None
+        self._greedy_run: _GreedyRun | None = None
+        self._seconds_before_task = self._preparing_seconds = 0.0
+
+    def __enter__(self) -> RoundRun:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._processes.close()
+        self._late_baseline = None  # it refers back to this object
+
+    def start_greedy(self, *, needs_plan: bool) -> BackgroundTask | None:
+        """Run greedy now or, on a large round, return the process in which it runs beside the search."""
+        cluster, options = self._cluster, self._options
+        if len(cluster.pending) < _LATE_BASELINE_PODS or not has_spare_core(options):
+            self._greedy_run = self.greedy_run
+            return None
+
+        self._seconds_before_task = monotonic() - self._start
+        shared = SharedRound(cluster.snapshot, options, [cluster])
+        self._task = task = BackgroundTask(_greedy_task, shared, needs_plan)
+        self._processes.callback(task.close)
+        from .search.late_baseline import LateBaseline, problem_to_search_at_once
+
+        # The note of an internal error is discarded: the search meets the error again, and reports it.
+        with collecting_errors(), containing_errors():
+            deadline = Deadline(self._start + options.time_limit)
+            if problem := problem_to_search_at_once(cluster, deadline, self._listener):
+                self._late_baseline = LateBaseline(
+                    problem, lambda: task.is_busy, lambda: self.greedy_run[:2], self._end_of_search
+                )
+        self._preparing_seconds = monotonic() - self._start
+        return task
+
+    @property
+    def greedy_run(self) -> _GreedyRun:
+        """Greedy's result. It is computed here if there is no other process, or that was lost."""
+        if self._greedy_run is None and self._task is not None:
+            self._greedy_run = self._task.receive()
+        if self._greedy_run is None:
+            outcome, value = greedy_outcome(self._cluster, self._options.prefer, self._listener)
+            self._greedy_run = _GreedyRun(outcome, value, self._stopwatch.elapsed())
+        return self._greedy_run
+
+    def greedy_from(self, task: BackgroundTask) -> SolvedRound:
+        """Return the plan that greedy's process has built and replayed."""
+        outcome = self.greedy_run.outcome
+        with collection_paused():
+            if (plan := run_to_the_end(task.receive)[0]) is None:
+                return with_unmet(self.greedy())
+            seconds = round(self._loading_seconds + self._seconds_before_task + plan.stats.wall_seconds, 3)
+            plan = plan.model_copy(update={"stats": plan.stats.model_copy(update={"wall_seconds": seconds})})
+            return SolvedRound(plan, outcome, self._cluster, end_state(self._cluster, outcome))
+
+    def greedy(self) -> SolvedRound:
+        """Return greedy's outcome as a plan, replayed by its own steps."""
+        seconds = self.greedy_run.duration.wall
+        begin = monotonic() - seconds  # so that the plan's time includes greedy's run
+        stats = Stats(verified=True, admissible=self.greedy_run.outcome.admissible)
+        return self._timed(
+            self._build_and_replay(self.greedy_run.outcome, self.greedy_run.value, "greedy", stats)[0], begin
+        )
+
+    def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
+        """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
+        with collecting_errors() as errors:
+            with self._under_work_limit():
+                result = self._search(progress, known)
+            if not self._awaits_greedy:
+                solved, _ = self._finished(self._with_greedy(result) or result)
+            else:
+                if not result.interrupted:  # the plan will most likely beat greedy's, so finish it meanwhile
+                    solved, result = self._finished(result)
+                if result.interrupted:
+                    raise KeyboardInterrupt
+                if with_greedy := self._with_greedy(result):
+                    solved, _ = self._finished(with_greedy)
+        notes = (*solved.plan.notes, *errors, *self._overrun_notes())
+        return self._timed(replace(solved, plan=solved.plan.model_copy(update={"notes": notes})), self._start)
+
+    def _finished(self, result: RoundResult) -> tuple[SolvedRound, RoundResult]:
+        """Run the stages after the search; also return the result as they leave it."""
+        seconds = monotonic() - self._start
+        task, bounded_costs = self._start_final_bounds(result), result.valuation.costs
+        if result.best.admissible:
+            with self._under_work_limit():
+                result = self._polished(result)
+        self._interrupted |= result.interrupted
+        stats = Stats(
+            variables=result.variables,
+            constraints=result.constraints,
+            verified=True,
+            admissible=result.best.admissible,
+        )
+        solved, valuation = self._build_and_replay(result.best, result.valuation, "optimal", stats)
+        result = replace(result, valuation=valuation)
+        result = self._with_final_bounds(result, task, is_current=bounded_costs == valuation.costs)
+        plan = with_bounds(solved.plan, valuation, result.bounds)
+        progress = () if self._options.work_limit else progress_of(result.points, plan.tiers, seconds)
+        stats = stats.model_copy(update={"progress": progress, "methods": result.methods})
+        return replace(solved, plan=plan.model_copy(update={"stats": stats})), result
+
+    def _timed(self, solved: SolvedRound, start: float) -> SolvedRound:
+        """Record how long a plan took, and whether Ctrl-C was received."""
+        seconds = round(self._loading_seconds + monotonic() - start, 3)
+        stats = solved.plan.stats.model_copy(
+            update={"wall_seconds": seconds, "interrupted": self._interrupted}
+        )
+        return replace(solved, plan=solved.plan.model_copy(update={"stats": stats}))
+
+    @property
+    def _awaits_greedy(self) -> bool:
+        return self._greedy_run is None and self._task is not None and self._task.is_busy
+
+    def _with_greedy(self, result: RoundResult) -> RoundResult | None:
+        """Return a result with greedy's outcome instead, or None if that is worse.
+
+        A search that started from greedy's plan keeps its own in a tie. Any other does not, since greedy's
+        nodes suit the pods' soft constraints.
+        """
+        from .decomposition.unsearched import result_without_search
+
+        outcome, value, *_ = self.greedy_run
+        if not outcome.admissible:
+            return (
+                replace(result, best=outcome, valuation=value)
+                if value.costs < result.valuation.costs
+                else None
+            )
+        if self._late_baseline is None or value.costs > result.valuation.costs:
+            return None
+        plan = result_without_search(self._cluster, outcome, self._options.prefer)
+        return replace(result, best=plan.best, valuation=plan.valuation)
+
+    def _overrun_notes(self) -> list[str]:
+        """Return a note with the causes if the run has clearly exceeded its time limit."""
+        limit, seconds = self._options.time_limit, monotonic() - self._start
+        if self._options.work_limit is not None or seconds <= (1 + _LATE_SHARE) * limit + _LATE_SECONDS:
+            return []
+        greedy, output = self.greedy_run.duration.wall, self._last_output_seconds or 0.0
+        search = seconds - output - (0 if self._task else greedy)
+        return [
+            f"the time limit of {limit:g} s was exceeded: indexing and greedy took {greedy:.1f} s, "
+            f"the search {search:.1f} s, and building and replaying the plan "
+            f"{output:.1f} s; greedy and the replay always finish, so raise the limit"
+        ]
+
+    @contextmanager
+    def _under_work_limit(self) -> Iterator[None]:
+        """Let the block count work instead of time, if there is a work limit.
+
+        In the block, `monotonic()` returns work units counted from 0, so `_start` is 0 and the work limit
+        serves as the time limit. One local worker makes the run repeatable.
+        """
+        options, start = self._options, self._start
+        if options.work_limit is None:
+            yield
+            return
+        self._options = replace(options, time_limit=options.work_limit, workers=1, engine="local", dask=None)
+        self._start = 0.0
+        try:
+            with metering():
+                yield
+        finally:
+            self._options, self._start = options, start
+
+    @cached_property
+    def _audit(self) -> Audit:
+        from .search.audit import Audit
+
+        return Audit(self._cluster, self._options)
+
+    def _last_work(self, result: RoundResult) -> FinalBounds:
+        """Return the work on those of the search's bounds that apply to a result's outcome."""
+        from .search.final_bounds import FinalBounds
+        from .search.incumbent import Incumbent
+
+        incumbent = Incumbent.inheriting(self._cluster, result.best, result.valuation, result.bounds)
+        if self._options.work_limit is None:
+            worthwhile = max(_CERTIFY_SECONDS, _ELAPSED_SHARE * (monotonic() - self._start))
+            self._audit.seconds = min(self._audit.seconds, worthwhile)
+        return FinalBounds(self._cluster, incumbent, self._audit, self._options)
+
+    @property
+    def _overlaps(self) -> bool:
+        """Whether the final bounds get a process. It must be forked, to inherit the relaxation."""
+        can_fork = sys.platform == "linux" and has_spare_core(self._options)
+        return can_fork and self._output_seconds >= _OVERLAP_SECONDS
+
+    def _start_final_bounds(self, result: RoundResult) -> BackgroundTask | None:
+        from .search.final_bounds import FinalBounds
+
+        if result.interrupted or self._audit.relaxation is None or self._awaits_greedy or not self._overlaps:
+            return None
+        work = self._last_work(result)
+        deadline = self._end_of_run(result.valuation).reserving(_PRESENTING_SHARE * self._output_seconds)
+        # Checks that run beside the output do not delay the answer.
+        self._audit.seconds = min(self._audit.seconds + self._output_seconds, deadline.remaining)
+        task = BackgroundTask(FinalBounds.raised, work, deadline)
+        self._processes.callback(task.close)
+        return task
+
+    def _with_final_bounds(
+        self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
+    ) -> RoundResult:
+        """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
+        work, end = self._last_work(result), self._end_of_run(result.valuation)
+        try:
+            if task and not self._interrupted:
+                if answer := task.last_report(end):
+                    bounds, notes, statistics = answer
+                    report(notes)
+                    result = replace(result, bounds=bounds, methods=(*result.methods, statistics))
+                    work = self._last_work(result)
+                self._audit.seconds = 0 if answer and is_current else min(self._audit.seconds, end.remaining)
+            if not self._interrupted:
+                with self._under_work_limit():
+                    return replace(result, bounds=work.certified())
+        except KeyboardInterrupt:
+            self._interrupted = True
+        return replace(result, bounds=work.incumbent.bounds(), interrupted=True)
+
+    def _polished(self, result: RoundResult) -> RoundResult:
+        """Polish the best plan. Ctrl-C waits for this, unless it comes twice.
+
+        Moving pods to preferred nodes is optional, and gets a short deadline. Undoing needless evictions
+        matters more, and may use all the remaining time. At a timeout, `polished` returns its edits so far.
+        """
+        from .polish.finishing import polished
+
+        options = self._options
+        remaining = self._end_of_run(result.valuation).remaining - self._output_seconds
+        seconds = min(remaining, 2 * _MAX_OPTIONAL_SHARE * options.time_limit)
+        baseline = {} if self._awaits_greedy else self.greedy_run.outcome.placed
+        if not is_metering():
+            seconds = min(seconds, _POLISH_SECONDS + _ELAPSED_SHARE * self._greedy_seconds)
+        # A caller that optimises only the leading tiers does not care which nodes the pods get.
+        skips_moves = result.interrupted or options.tiers is not None
+        move_deadline = Deadline.after(0 if skips_moves else max(seconds, _MIN_POLISH_SECONDS))
+        final_deadline = Deadline.after(max(remaining, _MIN_REPRIEVE_SECONDS))
+        try:
+            with final_deadline.enforced():
+                result, interrupted = run_to_the_end(
+                    lambda: polished(self._cluster, result, baseline, options.prefer, move_deadline)
+                )
+        except KeyboardInterrupt:
+            raise Unreplayed from None  # a second Ctrl-C: there is no verified plan to return
+        return replace(result, interrupted=result.interrupted or interrupted)
+
+    def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
+        """Search until only the time reserved for building the plan is left."""
+        cluster, is_late = self._cluster, self._late_baseline is not None
+        candidate = Outcome() if is_late else self.greedy_run.outcome
+        if known is not None and (
+            is_late
+            or evaluate_outcome(cluster, known, self._options.prefer).costs < self.greedy_run.value.costs
+        ):
+            candidate = known
+        try:
+            from .decomposition.search import search_round
+
+            require_engine(self._options)
+            if not self._interrupted:
+                options = self._options
+                if not is_late:
+                    options = replace(
+                        options, time_limit=max(self._end_of_search().at - self._start, _INSTANT)
+                    )
+                with containing_errors():  # after an internal error, continues below the block
+                    return search_round(
+                        cluster,
+                        candidate,
+                        options,
+                        progress,
+                        self._start,
+                        listener=self._listener,
+                        warm_start=self._warm_start(),
+                        baseline=self._late_baseline,
+                        audit=self._audit,
+                    )
+        except BaseException as error:
+            if not is_interrupt(error):
+                raise
+            self._interrupted = True
+        # Reached after Ctrl-C, before or during the search, or after an internal error.
+        from .decomposition.search import round_unsearched
+
+        return round_unsearched(cluster, candidate, self._options.prefer, interrupted=self._interrupted)
+
+    def _warm_start(self) -> WarmStart:
+        """Return the warm start from the previous round."""
+        return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
+
+    def _end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
+        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
+        limit = self._options.time_limit
+        factor = self._follow_up_factor if value is None or value.violates else 0.0
+        return Deadline(self._start + limit - min(factor * self._output_seconds, _MAX_OPTIONAL_SHARE * limit))
+
+    def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
+        """Return when the search for plans must end, given the tiers of its best one."""
+        share, output = _MAX_OPTIONAL_SHARE * self._options.time_limit, self._output_seconds
+        if is_metering():
+            return self._end_of_run().reserving(share)
+        # Polishing scores nodes as greedy does, and replays the plan as output does.
+        finishing = output + min(share / 2, output + self._greedy_seconds)
+        checks = min(self._audit.seconds, _CERTIFY_SECONDS) if self._options.certifier else 0.0
+        return self._end_of_run(value).reserving(
+            max(finishing, checks) if self._overlaps else finishing + checks
+        )
+
+    @cached_property
+    def _follow_up_factor(self) -> float:
+        return self._follow_up(self._cluster) if self._follow_up else 0.0
+
+    @property
+    def _greedy_seconds(self) -> float:
+        return monotonic() - self._start if self._awaits_greedy else self.greedy_run.duration.wall
+
+    @property
+    def _output_seconds(self) -> float:
+        """The time to leave for output. It is about as long as preparing the search."""
+        seconds = self._preparing_seconds if self._awaits_greedy else self._greedy_output_seconds
+        return min(seconds, _MAX_OUTPUT_SHARE * self._options.time_limit)
+
+    @cached_property
+    def _greedy_output_seconds(self) -> float:
+        """The time for the output of greedy's plan, as measured or else estimated."""
+        limit, greedy = self._options.time_limit, self.greedy_run
+        if self._options.work_limit is not None or monotonic() - self._start >= limit:
+            return 0.0
+        seconds = self._last_output_seconds or greedy.output_seconds
+        return seconds or seconds_to_finish(self._cluster, greedy.outcome, greedy.duration)
+
+    def _build_and_replay(
+        self,
+        outcome: Outcome,
+        value: ObjectiveVector,
+        scheduler: Literal["optimal", "greedy"],
+        stats: Stats,
+    ) -> tuple[SolvedRound, ObjectiveVector]:
+        """Build and replay an outcome's plan, without bounds, deferring the first Ctrl-C."""
+        begin = monotonic()
+
+        def finish() -> tuple[SolvedRound, ObjectiveVector]:
+            self._listener(PLAN_DOCUMENT_PHASE)
+            best, valuation = outcome, value
+            if scheduler == "optimal" and best.admissible:
+                best, valuation = compliant_victims_first(
+                    self._cluster, best, valuation, self._options.prefer
+                )
+            plan = build_plan(self._cluster, best, valuation, None, scheduler, stats)
+            end = replay(self._cluster, plan, self._options.prefer, self._listener)
+            return SolvedRound(plan, best, self._cluster, end), valuation
+
+        with collection_paused():  # a full garbage collection costs as much as building the plan
+            try:
+                finished, interrupted = run_to_the_end(finish)
+            except KeyboardInterrupt:
+                raise Unreplayed from None
+            except ReplayFailure as error:
+                cause = blamed(InternalError(str(error)))
+                raise (error if isinstance(cause, InternalError) else cause) from None
+        self._interrupted |= interrupted
+        self._last_output_seconds = monotonic() - begin
+        return finished

@@ -1,0 +1,79 @@
+"""The bounds of a final plan are raised and certified in another process, while the plan is replayed."""
+
+import os
+import sys
+
+import pytest
+from support.builders.core import cluster, node, pod
+from support.runners.kernels import ensure_compiled
+from support.runners.search_params import only_methods
+
+import kubestow as ks
+from kubestow.solver import round_run
+from kubestow.solver.engines.engine import BackgroundTask
+from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.kernel import search
+from kubestow.solver.proofs import prover
+from kubestow.solver.search.array_methods import LocalSearchMethod
+from kubestow.solver.search.final_bounds import FinalBounds
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+
+# Two pods fit each node, which counting cannot show.
+CROWDED = cluster(
+    *(node(name, cpu="4") for name in "ab"), *(pod(f"p{k}").req(cpu=f"{1900 + k}m") for k in range(7))
+)
+
+
+@pytest.fixture(autouse=True)
+def search_without_bounds(monkeypatch):
+    def start_engines(method, *_):
+        arrays = method._arrays  # noqa: SLF001
+        arrays.start()
+        arrays.start_relaxation()
+
+    ensure_compiled(search)
+    ensure_compiled(relaxation_kernel)
+    only_methods(monkeypatch, LocalSearchMethod)
+    monkeypatch.setattr(LocalSearchMethod, "run", start_engines)
+    monkeypatch.setattr(round_run, "_OVERLAP_SECONDS", 0)
+
+
+def solved():
+    result = ks.solve(CROWDED, workers=2, time_limit=600)
+    assert ks.check(result).holds
+    return result.plan
+
+
+def test_a_tier_is_closed_and_certified_beside_the_output():
+    plan = solved()
+    assert (plan.status, plan.tiers[0].bound, plan.tiers[0].proof) == ("OPTIMAL", 4, "certified")
+    assert plan.stats.methods[-1].name == "final bounds"
+
+
+def test_a_late_bound_without_a_certificate_proves_nothing(monkeypatch):
+    monkeypatch.setattr(prover.Prover, "judge", lambda *_: prover.UNDECIDED)
+    monkeypatch.setattr("kubestow.api.rounds.certify", lambda *_: [])
+    assert solved().tiers[0].bound == 5
+
+
+def test_a_wrong_late_bound_is_withdrawn_with_a_note(monkeypatch):
+    monkeypatch.setattr(prover.Prover, "judge", lambda *_: prover.Verdict(is_rejected=True))
+    monkeypatch.delenv("KUBESTOW_STRICT")
+    plan = solved()
+    assert plan.tiers[0].bound == 7
+    assert "withdrawn" in plan.notes[0]
+
+
+def test_a_lost_process_costs_only_its_bounds(monkeypatch):
+    monkeypatch.setattr(FinalBounds, "raised", lambda *_: os._exit(1))
+    assert solved().tiers[0].bound == 7
+
+
+def test_ctrl_c_during_the_final_bounds_returns_the_replayed_plan(monkeypatch):
+    def interrupt(_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(BackgroundTask, "receive", interrupt)
+    plan = solved()
+    assert (plan.stats.interrupted, len(plan.placed())) == (True, 4)
