@@ -9,6 +9,7 @@ from __future__ import annotations
 import inspect
 import re
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, Literal, TypeVar, cast
 
@@ -21,11 +22,11 @@ from ..framework.definitions import names
 from ..framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
 from ..framework.definitions.registry import PluginEntry
 from ..framework.definitions.status import Status
-from ..framework.hints.base import HintPlugin, Registration
+from ..framework.hints.base import HintError, HintPlugin, Registration
 from ..framework.hints.custom import on
 from ..framework.hints.registry import CUSTOM_HINTS
 from ..framework.plugins import FACTORIES, check_factories
-from ..framework.plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
+from ..framework.plugins.base import MAX_NODE_SCORE, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..framework.workload.interfaces import (
     CUSTOM_PLACEMENT_PLUGINS,
     PlacementGenerator,
@@ -37,6 +38,7 @@ from ..framework.workload.placement import Placement, PodGroupInfo
 from ..models import tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import INHERITED, Extension, attributed, registered
+from ..solver.failures import report
 from .arguments import require_integer
 
 if TYPE_CHECKING:
@@ -65,7 +67,7 @@ T = TypeVar("T")
 # Hooks whose default raises NotImplementedError.
 _REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "reasons", "score")
 # Hooks that return a number for each node.
-_ARRAY_HOOKS: Final = ("verdicts", "filter_all", "score")
+_ARRAY_HOOKS: Final = ("verdicts", "filter_all", "score", "normalize")
 
 
 @contextmanager
@@ -219,12 +221,20 @@ def _validated(name: str, hook: Callable[..., Any]) -> Callable[..., Any]:
         result = hook(self, *arguments)
         if name == "verdicts" and (result is None or isinstance(result, Status)):
             return result
-        numbers = np.asarray(result, dtype=np.int64 if name == "score" else np.uint8)
-        n_nodes = len(arguments[-1]) if name == "score" else self.cluster.n_nodes
+        is_score = name in ("score", "normalize")
+        numbers = np.asarray(result)
+        n_nodes = len(arguments[-1]) if is_score else self.cluster.n_nodes
         if numbers.shape not in ((n_nodes,), ()):
             raise ValueError(f"it must return {n_nodes} numbers, one for each node")
-        if name != "score" and numbers.max(initial=0) >= len(self.codes):
+        if numbers.dtype.kind not in "biu" and not all(float(n).is_integer() for n in numbers.flat):
+            raise ValueError("it must return integers")
+        lowest, highest = numbers.min(initial=0), numbers.max(initial=0)
+        is_raw_score = name == "score" and type(self).normalize is not ScorePlugin.normalize
+        if is_score and not is_raw_score and (lowest < 0 or highest > MAX_NODE_SCORE):
+            raise ValueError(f"{lowest or highest} is outside 0 to {MAX_NODE_SCORE}; scale it in `normalize`")
+        if not is_score and (lowest < 0 or highest >= len(self.codes)):
             raise ValueError("each verdict must be an index into `codes`")
+        numbers = numbers.astype(np.int64 if is_score else np.uint8, copy=False)
         return numbers if numbers.ndim else np.full(n_nodes, numbers)
 
     call.__name__ = name
@@ -302,10 +312,27 @@ def _install_hints(label: str, name: str, hints: type[HintPlugin] | None) -> Ite
             raise ExtensionError(f"{label}: {error}") from None
         if not all(isinstance(event, Registration) for event in events):
             raise ExtensionError(f"{label}: events_to_register must return results of ks.on")
-        return events
+        return tuple(
+            replace(event, function=partial(_noting_failure, label, event.function))
+            if event.function
+            else event
+            for event in events
+        )
 
     members: dict[str, object] = {"name": name, "events_to_register": events_to_register}
     if hints.traits is HintPlugin.traits:
         members["traits"] = lambda self, pod: pod.key
     with _listed(CUSTOM_HINTS, name, _with_attribution(label, type(hints.__name__, (hints,), members))):
         yield
+
+
+def _noting_failure(label: str, hint: Callable[..., T], *arguments: object) -> T:
+    """Call a hint function. Its note omits the error's text, which may differ for every pod."""
+    try:
+        return hint(*arguments)
+    except HintError as error:
+        cause: BaseException = error
+        while cause.__cause__:
+            cause = cause.__cause__
+        report([f"{label}: a hint function raised {type(cause).__name__}, so the pod was retried"])
+        raise

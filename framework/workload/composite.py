@@ -19,7 +19,7 @@ from ..cycle.cycle import Cycle, apply
 from ..definitions.status import Code, Status
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .attempt import PlacementAttempt, try_placement
+from .attempt import PlacementAttempt, assume_on_plugins, try_placement
 from .feasible import why_infeasible
 from .placement import Placement, PodGroupInfo, current_group_info
 from .placement_cycle import feasible_attempts, generate
@@ -156,7 +156,12 @@ class TreeWalk:
         candidates: list[Candidate] = []
         outcomes: list[SubtreeOutcome] = []
         for placement in placements:
-            outcome = self._in_placement(state, item, info, placement)
+            scratch = state.copy()
+            with assume_on_plugins(self._variant, scratch, info, placement) as rejection:
+                if rejection:
+                    outcome = SubtreeOutcome(info, placement, rejection_reason=rejection)
+                else:
+                    outcome = self._in_placement(scratch, item, info, placement)
             outcomes.append(outcome)
             if outcome.error:
                 return outcome
@@ -176,10 +181,9 @@ class TreeWalk:
         return next(outcome for outcome in outcomes if outcome.placement is best.placement)
 
     def _in_placement(
-        self, state: "State", item: Composite, info: PodGroupInfo, placement: Placement
+        self, scratch: "State", item: Composite, info: PodGroupInfo, placement: Placement
     ) -> SubtreeOutcome:
         """Try the children of a node in order, each on top of the earlier children's placements."""
-        scratch = state.copy()
         children: list[SubtreeOutcome] = []
         scheduled = 0
         n_hopeless = 0

@@ -160,8 +160,10 @@ class _MemberOutcomes:
     ) -> Iterator[MemberOutcome]:
         """Yield the members of the children that were tried, then those of the remaining children."""
         assert isinstance(node.info.group, Composite)
-        for child in node.children:
-            yield from self.below(state, child, rejection_reason)
+        if node.placement is not None:
+            with assume_on_plugins(self._cycle.variant, state, node.info, node.placement):
+                for child in node.children:
+                    yield from self.below(state, child, rejection_reason)
         for group in node.info.group.children[len(node.children) :]:
             for i in group.pending:
                 if i in node.info.pods:

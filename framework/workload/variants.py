@@ -137,7 +137,13 @@ class WorkloadCycleVariant(ABC):
             raw = [scorer.score_placement(state, info, c.placement, c.assignment) for c in candidates]
             if not all(map(_is_number, raw)):
                 raise ExtensionError(f"placement plugin {scorer.name}: score_placement must return a number")
-            for scores, score in zip(by_candidate, scorer.normalize_scores(raw), strict=True):
+            scaled = scorer.normalize_scores(raw)
+            scaled = list(scaled) if np.iterable(scaled) else []
+            if len(scaled) != len(raw) or not all(map(_is_number, scaled)):
+                raise ExtensionError(
+                    f"placement plugin {scorer.name}: normalize_scores must return {len(raw)} numbers"
+                )
+            for scores, score in zip(by_candidate, scaled, strict=True):
                 scores[scorer.name] = scorer.weight * (
                     score.item() if isinstance(score, np.generic) else score
                 )

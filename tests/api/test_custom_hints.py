@@ -95,3 +95,11 @@ def test_hint_with_a_wrong_signature_names_the_plugin(hint):
     rule = ks.constraint(EXAMPLE.SolarOnly, hints=hints_of("Node", "Add", hint))
     with rule, pytest.raises(ks.KubestowError, match="constraint SolarOnly: the hint for Node must be"):
         ks.simulate(feed_changes())
+
+
+@pytest.mark.parametrize("scheduler", ["greedy", "optimal"])
+def test_failing_hint_is_noted_once(scheduler):
+    hints = hints_of("Node", "Update", lambda pod, old, new: {}[pod.name])
+    with ks.constraint(EXAMPLE.SolarOnly, hints=hints):
+        notes = ks.simulate(feed_changes(ks.pod("p").times(2)), scheduler=scheduler).notes
+    assert sum("constraint SolarOnly: a hint function raised KeyError" in note for note in notes) == 1

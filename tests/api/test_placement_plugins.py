@@ -103,3 +103,37 @@ def test_no_pod_is_preempted_outside_the_placements(options):
     )
     with generator(lambda parents: [ks.Placement("first", np.arange(6) == 0)]):
         assert ks.greedy(cluster).evicted == ()
+
+
+@pytest.mark.parametrize("closed, expected", [("r0", ["n-2", "n-3"]), ("r", [])])
+def test_parent_placement_is_assumed_around_its_children(closed, expected):
+    assumed, nestings = [], set()
+
+    class Reserve(ks.PlacementState):
+        name = "Reserve"
+
+        def assume_placement(self, state, info, placement):
+            if info.group.key == "default/job" and placement.name.startswith(closed):
+                return Status(Code.UNSCHEDULABLE, self.name, ("the rack is closed",))
+            assumed.append(info.group.key)
+            return nestings.add(tuple(assumed))
+
+        def revert_placement(self, state, info, placement):
+            assert assumed.pop() == info.group.key
+
+    groups = ks.composite("job", "rack", gang=1), ks.group("train", gang=2, parent="job", version="v1alpha3")
+    tree = ks.cluster(NODES, groups, WORKERS, kube_version="1.37", feature_gates="CompositePodGroup=true")
+    with ks.placement_plugin(Reserve):
+        assert used_nodes(tree) == expected
+        assert ("the rack is closed" in str(ks.trace(tree).to_dict())) == (not expected)
+        ks.explain(tree, "worker-0")
+    assert assumed == []
+    assert nestings == ({("default/job",), ("default/job", "default/train")} if expected else set())
+
+
+@pytest.mark.parametrize("scores", [None, [1], [np.nan] * 3])
+def test_normalisation_mistake_names_the_plugin(scores):
+    members = {"name": "Custom", "score_placement": lambda *_: 1, "normalize_scores": lambda *_: scores}
+    plugin = ks.placement_plugin(type("Custom", (ks.PlacementScorer,), members))
+    with plugin, pytest.raises(ks.KubestowError, match="Custom: normalize_scores must return 3 numbers"):
+        ks.greedy(ks.cluster(NODES, ks.group("train", "rack", gang=2), WORKERS))
