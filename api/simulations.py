@@ -17,6 +17,7 @@ from ..models.errors import KubestowError
 from ..models.inputs.scenario import Arrivals, Put, Scenario
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.features import FeatureGates
+from ..models.lifecycle.owners import owner_key
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
 from ..models.progress import ProgressListener, ignore_progress
@@ -25,6 +26,7 @@ from ..reports.simulation import SimulationProgress
 from ..simulation import prometheus
 from ..simulation.engine import Simulation
 from ..simulation.greedy import GreedyScheduler
+from ..simulation.job_order import has_simulated_order
 from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_one_of, require_string
@@ -155,8 +157,16 @@ def _conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:
     causes = map(cause_of, UnmodelledRules(scenario.snapshot, later).all_names())
     conditions += tuple(VerdictCondition(cause=cause, pods=()) for cause in causes if cause not in reported)
     workloads = (w for w in (*scenario.snapshot.custom_resources, *later) if isinstance(w, CustomWorkload))
-    if any(pod_set.waits_for for item in workloads for pod_set in item.spec.reduced_pod_sets):
-        cause = "not modelled: the later start of a JobSet's Jobs by dependsOn or startupPolicy"
+    started = set(map(owner_key, scenario.snapshot.jobs))
+    if any(
+        item.spec.restarts_together or (item.kind, item.key) in started or not has_simulated_order(item)
+        for item in workloads
+        if any(pod_set.waits_for for pod_set in item.spec.reduced_pod_sets)
+    ):
+        cause = (
+            "not modelled: dependsOn and startupPolicy of a JobSet that is submitted, queued or restarted, "
+            "or has more completions than parallelism"
+        )
         conditions += (VerdictCondition(cause=cause, pods=()),)
     if scenario.snapshot.quotas:
         cause = "not modelled: preemption by job queues for later jobs, and changes of quotas"

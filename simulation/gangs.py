@@ -9,6 +9,7 @@ the snapshot with native pod groups for the gangs, and with the pods of the new 
 
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.custom import CustomResource
+from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
@@ -19,6 +20,7 @@ from ..models.snapshot import Snapshot
 from .agenda import EARLY
 from .controllers import Controllers
 from .disruptions import Disruptions
+from .job_order import JobOrder, has_simulated_order
 from .snapshots import snapshot_of_store
 from .world import World
 
@@ -35,16 +37,23 @@ class TranslatedGangs:
         self._groups = _translated_groups(start)
         self._initial_notes = set(map(_without_pod_count, start.notes))
         self._arrived: list[KubeObject] = []
+        self._is_scheduled = False
+        self._orders: dict[tuple[str, str], JobOrder] = {}
 
     def start(self) -> None:
         """Follow arrivals from now on; the initial cluster is translated already."""
         if self._world.scenario.translate is not None:
             self._world.listeners.add(self._changed, "Pod", "Job", "Node")
+            for item in self._custom.values():
+                self._follow_order(item)
+            for pod in self._world.objects.all(Pod) if self._orders else ():
+                self._advance_order(None, pod)
 
     def put(self, item: CustomResource) -> None:
         """Add or replace a custom resource."""
         self._custom[qualified_kind(item), item.key] = item
         self._controllers.operators.ended.discard((item.kind, item.key))
+        self._follow_order(item)
         self._changed(None, item)
 
     def delete(self, kind: str, key: str) -> bool:
@@ -60,22 +69,47 @@ class TranslatedGangs:
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         """Collect newly added objects, and schedule one translation for all that arrive at this instant."""
         if old is None and new is not None and (not isinstance(new, Pod) or _may_be_member(new)):
-            if not self._arrived:
-                self._world.agenda.after(0, self._translate, EARLY)
+            self._schedule_translation()
             self._arrived.append(new)
+        if self._orders and isinstance(old, Pod | None) and isinstance(new, Pod | None):
+            self._advance_order(old, new)
+
+    def _schedule_translation(self) -> None:
+        if not self._is_scheduled:
+            self._is_scheduled = True
+            self._world.agenda.after(0, self._translate, EARLY)
+
+    def _follow_order(self, item: CustomResource) -> None:
+        """Start to follow a JobSet's progress. One that is replaced while it has pods keeps its progress."""
+        name = item.kind, item.key
+        if name in self._orders and not self._orders[name].pod_count:
+            del self._orders[name]
+        if isinstance(item, CustomWorkload) and has_simulated_order(item):
+            self._orders.setdefault(name, JobOrder(item))
+
+    def _advance_order(self, old: Pod | None, new: Pod | None) -> None:
+        order = self._orders.get(owner_key(pod)) if (pod := new or old) else None
+        if order and order.pod_changed(old, new):
+            self._schedule_translation()
 
     def _translate(self) -> None:
         """Translate the objects that have arrived, and store the resulting groups and pods."""
         world, scenario = self._world, self._world.scenario
         if scenario.translate is None:
             return
+        starting = {
+            (qualified_kind(workload), workload.key): workload
+            for name, order in self._orders.items()
+            if name not in self._controllers.operators.ended and (workload := order.starting())
+        }
+        self._arrived += starting.values()
         snapshot = snapshot_of_store(
             world.objects,
             scenario.snapshot,
             world.now,
             pods=tuple(filter(_may_be_member, world.objects.all(Pod))),
             jobs=tuple(map(self._controllers.jobs.with_status, world.objects.all(Job))),
-            custom_resources=tuple(self._custom.values()),
+            custom_resources=tuple((self._custom | starting).values()),
             notes=(),
         )
         translated = scenario.translate(snapshot, self._arrived)
@@ -98,6 +132,7 @@ class TranslatedGangs:
             if text not in self._initial_notes:
                 world.record.note(text)
         self._arrived = []
+        self._is_scheduled = False
 
     def _update_pods(self, translated: Snapshot) -> None:
         """Store the translated pods that are new, or whose scheduling gates changed.

@@ -198,7 +198,8 @@ _ROLES: Final = {
     "KaiConstraint": "topology=name requiredTopologyLevel=key preferredTopologyLevel=key",
     "KaiSubGroup": "name=name parent=name",
     "KaiGroupSpec": "queue=name priorityClassName=priority",
-    "CustomPodSet": "name=name templatePath=name groupName=name podAnnotations=annotations",
+    "CustomPodSet": "name=name templatePath=name groupName=name podAnnotations=annotations dependsOn=named",
+    "CustomWorkloadSpec": "starting=name",
     "UnmodelledKindSpec": "kind=keep group=project_group",
     "PodSetPaths": (
         "each=drop name=drop namePath=drop template=drop count=drop atMost=drop minReplicas=drop "

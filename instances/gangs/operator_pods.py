@@ -44,6 +44,9 @@ def detailed_demands(
         yield from _jobset_pods(item, pod_set, demand)
     elif kind == lws.KIND:
         yield from _leader_worker_pods(item, unit, pod_set, demand, claim_keys)
+    elif kind[0] == "kubeflow.org":
+        role = "job-role" if item.api_version.endswith("/v2beta1") else "replica-type"  # MPI Operator
+        yield demand._replace(labels={**demand.labels, f"training.kubeflow.org/{role}": pod_set.name})
     else:
         yield demand
 

@@ -48,7 +48,11 @@ def create_pods(translation: Translation) -> None:
     }
     owners -= {(kind, key) for kind, key in queued if kind == "JobSet"}
     started = with_pods | owners
-    waiting = [item for item in workloads if (item.kind, item.key) not in started and _is_waiting(item)]
+    waiting = [
+        item
+        for item in workloads
+        if (item.spec.starting or (item.kind, item.key) not in started) and _is_waiting(item)
+    ]
     claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
     for item in waiting:
         for pod_set in item.spec.reduced_pod_sets:
@@ -124,6 +128,8 @@ def _report_pods_from_kueue_templates(translation: Translation) -> None:
 
 def _report_startup_order(translation: Translation, item: CustomWorkload, pending: list[Pod]) -> None:
     """Say how the Jobs that wait for others were treated, if the workload's pods were created here."""
+    if item.kind == "RayJob" and _is_waiting(item) and annotation_or_label(item, kueue.QUEUE):
+        translation.caveat("not modelled: Kueue's quota for a RayJob's submitter pod", pending, "placed")
     awaited = {pod_set.waits_for for pod_set in item.spec.reduced_pod_sets if pod_set.waits_for}
     if not awaited or not _is_waiting(item):
         return
@@ -131,7 +137,9 @@ def _report_startup_order(translation: Translation, item: CustomWorkload, pendin
         text = "approximated: Kueue admits all Jobs of a JobSet, so dependsOn and startupPolicy are ignored"
         translation.caveat(text, pending, "any" if "Complete" in awaited else "pending")
     else:
-        translation.note("only the first Jobs of a JobSet with dependsOn or startupPolicy have pods", pending)
+        translation.note(
+            "a JobSet's Jobs have no pods while they wait by dependsOn or startupPolicy", pending
+        )
 
 
 def _is_waiting(item: CustomWorkload) -> bool:
@@ -157,7 +165,9 @@ def _demands(
     kind_spec = table.row(item.kind, item.api_version)
     # `reduced_pod_sets` are the pod sets of one unit, in the form that is common to all kinds.
     pod_sets = [pod_set for pod_set in item.spec.reduced_pod_sets if pod_set.count]
-    if not annotation_or_label(item, kueue.QUEUE):
+    if item.spec.starting:
+        pod_sets = [pod_set for pod_set in pod_sets if pod_set.name in item.spec.starting]
+    elif not annotation_or_label(item, kueue.QUEUE):
         pod_sets = [pod_set for pod_set in pod_sets if not pod_set.waits_for]
     if kind_spec is None or not pod_sets:
         return

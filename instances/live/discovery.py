@@ -7,7 +7,7 @@ APIResourceList).
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
-from ...models.ecosystem.projects import PROJECTS
+from ...models.ecosystem.projects import PROJECTS, project_of_domain, project_of_unmodelled_kind
 from ...models.ecosystem.table import expanded
 from ...models.errors import KubestowError
 from ...models.kubernetes.config import KubeSchedulerConfiguration
@@ -16,7 +16,7 @@ from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ...models.kubernetes.workload_kinds import WorkloadKind
+from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
 from ..dump import plural_of
 from .client import ApiError, Client
 
@@ -70,6 +70,8 @@ class ServedKind(NamedTuple):
 def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedKind]:
     """Return the listable kinds that a cluster serves: `REQUESTED_KINDS` in order, then the user's `kinds`.
 
+    Kinds in a project's API groups that its support table lacks come last.
+
     The version is the one that the models are written for, if it is served. Otherwise it is the server's
     preferred version among those that have the kind.
 
@@ -87,7 +89,9 @@ def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedK
     try:
         versions = _versions(client)
         served_kinds: dict[RequestedKind, ServedKind] = {}
-        for group in dict.fromkeys(item.group for item in requested):
+        for group in dict.fromkeys(
+            (*(item.group for item in requested), *filter(project_of_domain, versions))
+        ):
             for version in versions.get(group, ()):
                 for served in _resources(client, group, version, requested):
                     previous = served_kinds.get(served.requested)
@@ -98,7 +102,7 @@ def discover(client: Client, kinds: Sequence[WorkloadKind] = ()) -> list[ServedK
             message = "the cluster does not accept kubectl's credentials"
             raise KubestowError(f"{message}: {error}") from None
         raise KubestowError(f"API discovery failed: {error}; {_PERMISSION_HINT}") from None
-    return [served_kinds[item] for item in requested if item in served_kinds]
+    return [served_kinds[item] for item in dict.fromkeys((*requested, *served_kinds)) if item in served_kinds]
 
 
 def _model_version(requested: RequestedKind) -> str:
@@ -118,15 +122,23 @@ def _resources(
     client: Client, group: str, version: str, kinds: Sequence[RequestedKind]
 ) -> Iterator[ServedKind]:
     path = f"/apis/{version}" if group else f"/api/{version}"
+    by_kind = {item.kind: item for item in kinds if item.group == group}
     try:
         document = client.get(path).document
     except ApiError as error:
-        if error.status == 404:  # an extension API server that has gone
+        if error.status == 404 or not by_kind:  # an extension API server that has gone, or is not needed
             return
         raise
-    by_kind = {item.kind: item for item in kinds if item.group == group}
     for item in _items(document, "resources"):
-        requested, name = by_kind.get(str(item.get("kind"))), str(item.get("name"))
+        kind, name = str(item.get("kind")), str(item.get("name"))
+        requested = by_kind.get(kind)
+        if (
+            requested is None
+            and name.isalnum()
+            and project_of_unmodelled_kind(kind, group)
+            and not KindTable().row(kind, group)
+        ):
+            requested = RequestedKind(kind, group, name, UnmodelledKind)
         if requested is None or "list" not in (item.get("verbs") or ()):
             continue
         # An operator may choose any plural for its kind. Only subresources, such as `x/status`, are skipped.

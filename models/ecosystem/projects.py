@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from .node_tables import HAMI, KARPENTER
-from .operator_tables import JOBSET, LEADER_WORKER_SET
+from .operator_tables import JOBSET, KUBEFLOW, KUBERAY, LEADER_WORKER_SET
 from .queue_tables import COSCHEDULING, KAI, KUEUE, VOLCANO
 from .table import Names, Project
 
@@ -19,12 +19,25 @@ OTHERS: Final = Project(
 )
 """Known rules of projects that have no adapter. Their kinds may affect any pod."""
 
-PROJECTS: Final = (JOBSET, LEADER_WORKER_SET, KUEUE, VOLCANO, KAI, COSCHEDULING, HAMI, KARPENTER, OTHERS)
+PROJECTS: Final = (
+    JOBSET,
+    LEADER_WORKER_SET,
+    KUBERAY,
+    KUBEFLOW,
+    KUEUE,
+    VOLCANO,
+    KAI,
+    COSCHEDULING,
+    HAMI,
+    KARPENTER,
+    OTHERS,
+)
 
 GPU_PREFIX: Final = "nvidia.com/"
 """HAMi and KAI share this prefix with other software, so it is theirs only in annotations of their pods."""
 
 _FIELDS: Final = {kind: names for project in PROJECTS for kind, names in project.fields.items()}
+_TEMPLATE_FIELDS: Final = ("apiVersion", "kind", "metadata", "spec")
 _UNSET: Final[tuple[object, ...]] = ("", [], 0)
 
 
@@ -97,11 +110,14 @@ def _unmodelled_below(names: Names, part: Any, parent: str, prefix: str) -> Iter
             path = f"{parent}{field}"
             support = names.support.get(path)
             if path in names.parents:
-                yield from _unmodelled_below(names, value, f"{path}.", prefix)
+                below = list(value.values()) if path in names.maps and isinstance(value, dict) else value
+                yield from _unmodelled_below(names, below, f"{path}.", prefix)
             elif support is None or (
                 support == "unmodelled" and value not in (*_UNSET, *names.neutral.get(path, ()))
             ):
                 yield prefix + path
+            elif path.endswith(("template", "Template")) and isinstance(value, dict):
+                yield from (f"{prefix}{path}.{key}" for key in value if key not in _TEMPLATE_FIELDS)
             elif field == "metadata" and isinstance(value, dict):  # of the Jobs or nodes that it creates
                 for entries in (value.get("labels"), value.get("annotations")):
                     if isinstance(entries, dict):

@@ -38,6 +38,8 @@ class Names:
         Names that cannot change which placements are allowed: bookkeeping, later events and preferences.
     neutral : mapping
         The values for which an unmodelled name has no effect.
+    maps : tuple of str
+        The fields that are maps of objects. Paths omit their keys, like list indices.
     """
 
     modelled: str = ""
@@ -45,6 +47,7 @@ class Names:
     harmless: str = ""
     unmodelled: str = ""
     neutral: Mapping[str, tuple[object, ...]] = field(default_factory=dict)
+    maps: tuple[str, ...] = ()
 
     @cached_property
     def support(self) -> dict[str, Support]:

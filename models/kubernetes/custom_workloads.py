@@ -13,8 +13,8 @@ from typing import Any, Final, Literal
 
 from pydantic import Field
 
-from . import jobset, lws
-from .base import Bool, StringMap, shared
+from . import jobset, lws, ray
+from .base import Bool, StringMap, Texts, shared
 from .custom import Count, CustomPart, CustomResource, Size
 from .field_paths import PathError, entries_at, value_at
 from .kueue import MULTI_KUEUE
@@ -24,11 +24,16 @@ from .storage import PersistentVolumeClaim
 from .workload_kinds import SPARK, KindTable, PodSetPaths, WorkloadKindSpec
 
 _REDUCED_FIELD: Final = "reducedPodSets"
-_SETTINGS: Final = {jobset.KIND: jobset.pod_set_settings, lws.KIND: lws.pod_set_settings}
+_SETTINGS: Final = {
+    jobset.KIND: jobset.pod_set_settings,
+    lws.KIND: lws.pod_set_settings,
+    **{("ray.io", kind): ray.pod_set_settings for kind in ray.CLUSTER_PATHS},
+}
 # The upstream fields from which those functions fill a pod set.
 _SETTING_PATHS: Final = {
     "podAnnotations": "metadata.annotations",
     "sharedClaims": "spec.volumeClaimPolicies.templates",
+    "dependsOn": "spec.replicatedJobs.dependsOn",
     "groupName": "spec.replicatedJobs.groupName",
     "volumeClaimTemplates": "spec.leaderWorkerTemplate.volumeClaimTemplates",
     "subGroupSize": "spec.leaderWorkerTemplate.subGroupPolicy.subGroupSize",
@@ -45,6 +50,8 @@ class CustomPodSet(CustomPart):
         Where the original object has the template, for messages.
     waits_for : str or None
         The state that other pod sets must reach before the controller creates these pods.
+    depends_on : dict
+        That state for each pod set that it directly waits for; empty if their pods do not show the state.
     pod_annotations : dict
         The annotations that the controller adds.
     shared_claims, volume_claim_templates : tuple
@@ -59,6 +66,7 @@ class CustomPodSet(CustomPart):
     template: PodTemplateSpec
     template_path: str = ""
     waits_for: Literal["Ready", "Complete"] | None = None
+    depends_on: dict[str, Literal["Ready", "Complete"]] = Field(default_factory=dict)
     pod_annotations: StringMap = Field(default_factory=dict)
     shared_claims: tuple[PersistentVolumeClaim, ...] = ()
     volume_claim_templates: tuple[PersistentVolumeClaim, ...] = ()
@@ -71,7 +79,8 @@ class CustomWorkloadSpec(CustomPart):
     """`units` copies of some pod sets.
 
     A `dormant` workload has finished, or runs in another cluster. With `restarts_together`, losing one pod
-    makes the operator recreate all pods of that unit.
+    makes the operator recreate all pods of that unit. In a simulation, `starting` names the pod sets whose
+    wait has just ended.
     """
 
     reduced_pod_sets: tuple[CustomPodSet, ...] = ()
@@ -79,6 +88,7 @@ class CustomWorkloadSpec(CustomPart):
     suspend: Bool = False
     dormant: Bool = False
     restarts_together: Bool = False
+    starting: Texts = ()
 
 
 class CustomWorkload(CustomResource):

@@ -32,13 +32,22 @@ def pod_set_settings(raw: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         claim for item in _items(raw, "spec.volumeClaimPolicies") for claim in _items(item, "templates")
     ]
     earlier: dict[str, str | None] = {}  # by name, `waitsFor` of the earlier Jobs that have replicas
+    in_waves: set[str] = set()  # Jobs that need more pods than they run at once
     for job in _items(raw, "spec.replicatedJobs"):
         if value_at(job, _POD) is None:
             continue
-        awaited = ["Ready"] if in_order and earlier else []
+        depends_on = {next(reversed(earlier)): "Ready"} if in_order and earlier else {}
         for dependency in _items(job, "dependsOn"):
             if (name := str(value_at(dependency, "name"))) in earlier:
-                awaited += [value_at(dependency, "status"), earlier[name] or "Ready"]
+                depends_on[name] = value_at(dependency, "status") or "Ready"
+        awaited = [*depends_on.values(), *map(earlier.get, depends_on)]
+        if any(depends_on[name] == "Complete" for name in in_waves.intersection(depends_on)):
+            depends_on = {}
+        completions, parallelism = (
+            value_at(job, f"template.spec.{f}") or 1 for f in ("completions", "parallelism")
+        )
+        if completions > parallelism:
+            in_waves.add(str(job.get("name")))
         waits_for = ("Complete" if "Complete" in awaited else "Ready") if awaited else None
         if job.get("replicas") != 0:
             earlier[str(job.get("name"))] = waits_for
@@ -50,6 +59,7 @@ def pod_set_settings(raw: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         mounts = [value_at(mount, "name") for item in containers for mount in _items(item, "volumeMounts")]
         yield {
             "waitsFor": waits_for,
+            "dependsOn": depends_on,
             "groupName": job.get("groupName") or "default",
             "podAnnotations": annotations,
             "sharedClaims": [claim for claim in claims if value_at(claim, "metadata.name") in mounts],

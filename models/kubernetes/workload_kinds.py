@@ -16,6 +16,7 @@ from .base import Bool, Texts
 from .custom import ClusterResource, Count, CustomPart
 from .meta import KubeObject
 from .pod import Pod
+from .ray import CLUSTER_PATHS
 
 
 class PodSetPaths(CustomPart):
@@ -267,9 +268,7 @@ WORKLOAD_KINDS: Final = (
     ),
     *(_kubeflow(f"{name}Job", name.lower()) for name in ("PyTorch", "TF", "MPI", "Paddle", "JAX")),
     _kubeflow("XGBoostJob", "xgb"),
-    _ray("RayCluster", "spec"),
-    _ray("RayJob", "spec.rayClusterSpec"),
-    _ray("RayService", "spec.rayClusterConfig"),
+    *(_ray(kind, path) for kind, path in CLUSTER_PATHS.items()),
     WorkloadKindSpec(
         group="workload.codeflare.dev",
         kind="AppWrapper",

@@ -26,15 +26,21 @@ def test_live_answer_names_unmodelled_rules(cluster):
         "batch.volcano.sh/v1alpha1", "Job", "a", {"annotations": {"volcano.sh/a": "1"}}, tasks=tasks
     )
     overlay = ecosystem.obj("karpenter.sh/v1alpha1", "NodeOverlay", "a")
+    unknown = ecosystem.obj("future.volcano.sh/v1", "Ceiling", "a")
 
     def saved(name, *items):
         return cluster.save({"apiVersion": "v1", "kind": "List", "items": items}, name)
 
     cluster.add(node("n1", 2))
-    definitions = saved("crds.json", definition(job, "Namespaced"), definition(overlay, "Cluster"))
+    definitions = saved(
+        "crds.json",
+        definition(job, "Namespaced"),
+        definition(overlay, "Cluster"),
+        definition(unknown, "Cluster"),
+    )
     cluster.shell(f"kubectl create -f {definitions}")
     try:
-        objects = saved("objects.json", job, overlay)
+        objects = saved("objects.json", job, overlay, unknown)
         poll_until(lambda: cluster.shell(f"kubectl apply -f {objects}", None).returncode == 0)
         account = cluster.account("unmodelled", documented_role("deploy/exporter.yaml"))
         answer = cluster.ask("provision", "--kubeconfig", account)
@@ -43,5 +49,9 @@ def test_live_answer_names_unmodelled_rules(cluster):
             "the Job field spec.tasks.topologyPolicy",
             "volcano.sh/a",
         }
+        assert any("may not list ceilings.future.volcano.sh" in note for note in answer["notes"])
+        assert "not modelled: Ceiling objects" in [
+            item["cause"] for item in cluster.ask("solve")["conditions"]
+        ]
     finally:
         cluster.shell(f"kubectl delete -f {definitions}")

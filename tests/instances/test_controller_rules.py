@@ -1,5 +1,6 @@
 """Rules that controllers and admission apply to new pods, in the input and in its snapshots."""
 
+import re
 from datetime import UTC, datetime
 
 import pytest
@@ -20,6 +21,7 @@ from support.builders.ecosystem import (
     replicated_job,
     solve,
     template,
+    with_saved_copies,
     workload,
 )
 
@@ -27,6 +29,7 @@ import kubestow
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes import jobset, lws
+from kubestow.models.kubernetes.annotations import RUNS_FOR
 
 EXCLUSIVE_JOBS = {"annotations": {jobset.EXCLUSIVE: BLOCK}}
 EXCLUSIVE_GROUPS = {"annotations": {lws.EXCLUSIVE: BLOCK}}
@@ -278,11 +281,49 @@ def test_simulated_job_joins_the_default_local_queue(tmp_path, cores, scheduled)
 
 
 @pytest.mark.slow
-def test_simulation_of_dependent_jobs_is_conditional(tmp_path):
+@pytest.mark.parametrize("scheduler", ["greedy", "optimal"])
+@pytest.mark.parametrize("is_initial", [False, True])
+@pytest.mark.parametrize(
+    "status, cores, duration, created, scheduled",
+    [
+        ("Complete", 4, 20, 2, 2),
+        ("Complete", 2, 60, 4, 4),
+        ("Ready", 4, 20, 4, 4),
+        ("Ready", 3, 20, 4, 2),
+        ("Ready", 3, 60, 4, 4),
+        ("Ready", 1, 60, 2, 0),
+        ("InOrder", 4, 20, 4, 4),
+    ],
+)
+def test_simulated_job_starts_after_its_dependency(
+    tmp_path, scheduler, is_initial, status, cores, duration, created, scheduled
+):
+    first = replicated_job(
+        "a", 2, pod=template() | {"metadata": {"annotations": {RUNS_FOR: str(30 * 10**9)}}}
+    )
+    new = job_set(first, after(status))
+    if status == "InOrder":
+        new = job_set(first, replicated_job("b", 2), startupPolicy={"startupPolicyOrder": status})
+    scenario = {"name": "s", "duration": f"{duration}s", "cluster": {"objects": nodes(a1x=cores)}}
+    if is_initial:
+        scenario["cluster"]["objects"] = list(with_saved_copies([*nodes(a1x=cores), new]))[-1]
+    else:
+        scenario["events"] = [{"at": "1s", "add": [new]}]
+    (tmp_path / "s.yaml").write_text(yaml.safe_dump(scenario))
+    result = kubestow.simulate(tmp_path / "s.yaml", scheduler=scheduler)
+    counts = re.findall(r"  pods (?:scheduled|pending at the end) +(\d+)", str(result))
+    assert list(map(int, counts)) == [scheduled, created - scheduled]
+    assert not result.conditions
+
+
+@pytest.mark.slow
+def test_simulated_dependency_on_several_waves_of_pods_is_conditional(tmp_path):
+    first = replicated_job("a")
+    first["template"]["spec"]["completions"] = 5
     result = simulated(
         tmp_path,
         nodes(a1x=8),
-        job_set(replicated_job("a"), after("Complete")),
+        job_set(first, after("Complete")),
         leader_set(2, meta={"name": "b"}),
     )
     [condition] = result.conditions
@@ -301,3 +342,31 @@ def test_kueue_admits_workloads_of_one_name_separately():
     for item in workloads:
         item["metadata"]["labels"] = {"kueue.x-k8s.io/queue-name": name}
     assert len(kubestow.greedy(snapshot_of([*nodes(a1x=9), *queues, *workloads])).placed) == 2
+
+
+@pytest.mark.parametrize(
+    "enabled, options, placed", [(False, {}, 1), (True, {}, 0), (True, {"resources": {}}, 1)]
+)
+def test_ray_head_includes_its_autoscaler(enabled, options, placed):
+    spec = {"enableInTreeAutoscaling": enabled, "autoscalerOptions": options}
+    new = obj("ray.io/v1", "RayCluster", "acme", headGroupSpec={"template": template()}, **spec)
+    assert placed_count([*nodes(a1x=1), new]) == placed
+
+
+@pytest.mark.parametrize("key", ["ray.io/node-type", "ray.io/group", "training.kubeflow.org/replica-type"])
+def test_anti_affinity_selects_the_operators_role_label(key):
+    term = {"topologyKey": HOST, "labelSelector": {"matchLabels": {key: "worker"}}}
+    affinity = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    workers = {"replicas": 2, "template": template(affinity=affinity)}
+    ray = obj("ray.io/v1", "RayCluster", "acme", workerGroupSpecs=[workers | {"groupName": "worker"}])
+    gang = obj("kubeflow.org/v1", "TFJob", "acme", tfReplicaSpecs={"Worker": workers})
+    new, placed = (ray, 1) if key.startswith("ray") else (gang, 0)
+    assert placed_count([*nodes(a1x=4), new]) == placed
+
+
+def test_queued_ray_job_is_conditional_on_its_submitter():
+    new = obj(
+        "ray.io/v1", "RayJob", "acme", QUEUED, rayClusterSpec={"headGroupSpec": {"template": template()}}
+    )
+    [condition] = solve([*nodes(a1x=1), *quota_queue(1), new]).conditions
+    assert "submitter" in condition.cause

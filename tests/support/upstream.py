@@ -17,6 +17,8 @@ LISTS = ROOT / "tests/data/upstream"
 CRD_FILES = {
     "JobSet": "config/components/crd/bases/*.yaml",
     "LeaderWorkerSet": "config/crd/bases/*.yaml",
+    "KubeRay": "ray-operator/config/crd/bases/*.yaml",
+    "Kubeflow": "manifests/base/crds/kubeflow.org_*.yaml",  # kubeflow/trainer, release 1.9
     "Kueue": "config/components/crd/bases/*.yaml",
     "Volcano": "config/crd/*/bases/*.yaml",
     "KAI": "deployments/kai-scheduler/crds/*.yaml",
@@ -35,6 +37,8 @@ def checkouts(directory):
 
 def field_paths(schema, path=""):
     """Yield the leaves of a schema. Embedded metadata, pod templates, claims and selectors count as one."""
+    if path.endswith("ReplicaSpecs"):
+        schema = schema["additionalProperties"]
     properties = schema.get("items", schema).get("properties", {})
     names = {*properties, *properties.get("spec", {}).get("properties", ())}
     if not properties or names & {"containers", "accessModes", "matchLabels", "annotations"}:

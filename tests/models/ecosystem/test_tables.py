@@ -7,7 +7,7 @@ from support.docs import support_table
 from support.upstream import LISTS, field_paths
 
 from kubestow.instances.parsing.unknown_fields import shape_of
-from kubestow.models.ecosystem.projects import OTHERS, PROJECTS
+from kubestow.models.ecosystem.projects import KUBEFLOW, KUBERAY, OTHERS, PROJECTS
 from kubestow.models.ecosystem.table import expanded
 from kubestow.models.kubernetes.kinds import CUSTOM_KINDS
 
@@ -29,10 +29,10 @@ def test_every_upstream_field_is_classified(project):
     fields = upstream(project)["fields"]
     assert fields.keys() == project.fields.keys()
     for kind, names in project.fields.items():
-        unmodelled_parts = tuple(f"{path}." for path in expanded(names.unmodelled))
-        assert [
-            p for p in fields[kind] if p not in names.support and not p.startswith(unmodelled_parts)
-        ] == []
+        # Ray and Kubeflow embed whole Kubernetes types, such as Services, which are classified as one.
+        whole = names.support if project in (KUBERAY, KUBEFLOW) else expanded(names.unmodelled)
+        subtrees = tuple(f"{path}." for path in whole)
+        assert [p for p in fields[kind] if p not in names.support and not p.startswith(subtrees)] == []
 
 
 @each_project

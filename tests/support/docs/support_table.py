@@ -20,6 +20,17 @@ def cell(project, level):
         kind.partition(".")[0]: list(expanded(getattr(names, level)))
         for kind, names in project.fields.items()
     }
+
+    # Fields that all kinds have, perhaps below a prefix, are listed once.
+    def is_covered(path, others):
+        return path in others or path.partition(".")[2] in others
+
+    first = next(iter(groups.values()), [])
+    common = [p for p in first if all(any(is_covered(q, [p]) for q in paths) for paths in groups.values())]
+    if len(groups) > 1:
+        groups = {"each kind's": common} | {
+            k: [p for p in v if not is_covered(p, common)] for k, v in groups.items()
+        }
     for key in expanded(getattr(project.keys, level)):
         prefix, slash, name = key.rpartition("/")
         groups.setdefault(prefix + slash or "the key", []).append(name)
