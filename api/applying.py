@@ -15,6 +15,8 @@ from ..planners.apply.reading import plan_in, read_answer
 from ..planners.apply.requests import requests_of
 from ..planners.apply.script import script_of
 from ..reports.rounds.apply import apply_report, operations_report
+from ..reports.rounds.conditions import condition_text
+from .notes import recorded_conditions
 
 
 class Steps(NamedTuple):
@@ -29,17 +31,24 @@ class Steps(NamedTuple):
     script: Callable[[], str]
     warning: str = ""
     unchecked: bool = False
+    conditions: tuple[str, ...] = ()
 
 
 def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes: Mapping[str, str]) -> Steps:
     """Read a plan or a move answer; the arguments are the options of `apply-plan`."""
     file, document = read_answer(path)
+    conditions = tuple(map(condition_text, recorded_conditions(file, document)))
     if moves := moves_in(file, document, steering or "gates", nodes):
         if scheduler:
             raise KubestowError("--scheduler requires a plan of solve or compare")
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
-        return Steps([item.document() for item in operations], report, partial(move_script, moves))
+        return Steps(
+            [item.document() for item in operations],
+            report,
+            partial(move_script, moves),
+            conditions=conditions,
+        )
     # These fields identify the results of provision, what-if, fit and suggest.
     if document.keys() & {"purchase", "scenarios", "podsPerCopy", "answers"}:
         supported = "solve, compare, drain, rebalance or provision --consolidate"
@@ -54,4 +63,5 @@ def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes:
         partial(script_of, plan.instance, requests),
         warning=f"these steps {deferral(deferred)}" if deferred else "",
         unchecked=bool(plan.placed()) and not plan.preconditions,
+        conditions=conditions,
     )

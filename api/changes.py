@@ -20,7 +20,7 @@ from ..solver.failures import collecting_errors
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Cluster, Instance, cluster_from, planner_cluster
-from .notes import conditions_for_answer, with_notes_and_conditions
+from .notes import conditions_for_answer, conditions_on, with_notes_and_conditions
 from .observer import observer, progress_arguments
 from .results import made_from
 from .search import Search, search_options, with_search_keywords
@@ -244,6 +244,8 @@ def rebalance(
     answer = search_moves(
         cluster.snapshot, request, options, progress, frontier=frontier, **progress_arguments(progress)
     )
+    if answer.goal == "admit":  # its verdict also covers the pods that stay pending
+        answer = with_notes_and_conditions(answer, (), conditions_on(cluster.snapshot))
     return _applicable_advice(answer, cluster, cluster.notes)
 
 

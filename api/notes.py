@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..models.conditions import conditions_of
+from ..models.errors import InputError
 from ..models.extensions import ACTIVE
 from ..models.plan import Plan
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
@@ -52,18 +53,33 @@ def dict_with_notes(
 
 
 def conditions_on(
-    snapshot: Snapshot, keys: Collection[str] | None = None, *, placed: bool | None = None
+    snapshot: Snapshot,
+    keys: Collection[str] | None = None,
+    *,
+    placed: bool | None = None,
+    victims: Iterable[str] = (),
 ) -> tuple[VerdictCondition, ...]:
     """Return the conditions on the pods with these keys, by default the pending ones.
 
     `placed` is the result's verdict on all of them: True if they are placed, False if they stay pending, and
-    None if it varies or is unknown.
+    None if it varies or is unknown. `victims` are the keys of the pods that the result preempts.
     """
     if keys is None:
         pods = [pod for pod in snapshot.pods if not pod.spec.node_name and not pod.is_terminal]
     else:
         pods = [pod for pod in snapshot.pods if pod.key in keys]
-    return conditions_of(snapshot, ((pod, placed) for pod in pods))
+    evicted = set(victims)
+    return conditions_of(
+        snapshot, ((pod, placed) for pod in pods), (pod for pod in snapshot.pods if pod.key in evicted)
+    )
+
+
+def recorded_conditions(file: str, document: Mapping[str, Any]) -> tuple[VerdictCondition, ...]:
+    """Return the conditions of a saved result."""
+    try:
+        return tuple(map(VerdictCondition.model_validate, document.get("conditions", ())))
+    except (TypeError, ValueError):
+        raise InputError(file, "", "conditions", "is invalid; save the result again") from None
 
 
 def conditions_for_answer(document: DocumentModel, snapshot: Snapshot) -> tuple[VerdictCondition, ...]:
@@ -72,7 +88,7 @@ def conditions_for_answer(document: DocumentModel, snapshot: Snapshot) -> tuple[
     for part in _parts(document):
         if type(part).__name__ in ("UnmovedPod", "Unmovable"):  # pods that the answer leaves where they are
             continue
-        for field in ("pod", "pods", "waiting"):  # the fields in which result models name pods
+        for field in ("pod", "pods", "waiting", "evicted"):  # the fields in which result models name pods
             value = vars(part).get(field)
             if isinstance(value, tuple):
                 keys.update(value)

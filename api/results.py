@@ -439,16 +439,11 @@ class StudiedFolder(Result):
         """Always empty: a study folder stores no notes."""
         return ()
 
-    @property
-    def conditions(self) -> tuple[VerdictCondition, ...]:
-        """Always empty, like `notes`."""
-        return ()
-
     def report(self) -> RenderableType:
         """Return the report of `kubestow study-report`."""
         from ..reports.studies.formats import statistics_report
 
-        return statistics_report(self.statistics)
+        return statistics_report(self.statistics.model_copy(update={"conditions": ()}))  # `Result` adds them
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each tier of each run that is done, or for its error."""

@@ -291,7 +291,10 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
 
     cluster = cluster_from(instance)
     document = trace_round(cluster.snapshot, observer(progress).watch)
-    return Traced(dict_with_notes(document, cluster.notes, conditions_on(cluster.snapshot)), cluster.name)
+    cycles = (*document["cycles"], *document.get("groups", ()))
+    victims = (key for cycle in cycles for key in cycle.get("victims", ()))
+    conditions = conditions_on(cluster.snapshot, victims=victims)
+    return Traced(dict_with_notes(document, cluster.notes, conditions), cluster.name)
 
 
 @collecting_errors()
@@ -329,7 +332,8 @@ def why(
         cluster.snapshot, name, options, progress, on_placeable=placeable, headline=headline, cores=cores
     )
     placed = None if document["answer"] == "open" else document["answer"] != "impossible"
-    conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed)
+    victims = (*document.get("victims", ()), *document.get("evicted", ()))
+    conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed, victims=victims)
     return made_from(Answer(dict_with_notes(document, cluster.notes, conditions)), cluster)
 
 
@@ -361,7 +365,11 @@ def explain(
     if document["node"] is None:
         missing = missing_kinds_for_pod(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
-    conditions = conditions_on(snapshot, {document["pod"]}, placed=document["node"] is not None)
+    preemptions = (node.get("preemption") or {} for node in document["nodes"])
+    victims = (victim["pod"] for each in preemptions if each.get("chosen") for victim in each["victims"])
+    conditions = conditions_on(
+        snapshot, {document["pod"]}, placed=document["node"] is not None, victims=victims
+    )
     return Answer(dict_with_notes(document, cluster.notes, conditions))
 
 
@@ -437,7 +445,9 @@ def fit(
     with_template_profile = replace(snapshot, configuration=template.configuration or snapshot.configuration)
     # Each pod comes with whether it is placed. That is None here: some of its copies fit, and the next fails.
     verdicts = ((member, None) for member in template.members or (template.pod,))
-    conditions = conditions_of(with_template_profile, verdicts)
+    evicted = {eviction.pod for eviction in (*answer.optimal.evictions, *answer.greedy.evictions)}
+    victims = (running for running in snapshot.pods if running.key in evicted)
+    conditions = conditions_of(with_template_profile, verdicts, victims)
     return Fitted(with_notes_and_conditions(answer, (*cluster.notes, *template.notes), conditions))
 
 

@@ -122,7 +122,10 @@ def run_study(
     )
     knobs = {row.name: dict(row.knobs) for row in clusters if row.knobs}
     labelled = tuple(row.model_copy(update={"knobs": knobs.get(row.instance)}) for row in document.instances)
-    return Studied(with_notes_and_conditions(document.model_copy(update={"instances": labelled}), notes))
+    conditions = (item for row in labelled for item in row.conditions or ())
+    return Studied(
+        with_notes_and_conditions(document.model_copy(update={"instances": labelled}), notes, conditions)
+    )
 
 
 def _named_by_knobs(rows: list[Cluster | StudiedInstance]) -> list[Cluster | StudiedInstance]:

@@ -16,7 +16,7 @@ from ..planners.check.answers import Finding
 from ..planners.check.documents import check_document, instance_of
 from ..reports.files.document import read_document
 from .clusters import QUOTAS_IGNORED, Instance, cluster_from, load
-from .notes import dict_with_notes
+from .notes import dict_with_notes, recorded_conditions
 from .results import ORIGINS, Checked, Result
 
 if TYPE_CHECKING:
@@ -92,7 +92,7 @@ def check(
         raise InputError(name, "", "", str(error)) from None
     holds = all(item.holds is not False for item in findings)
     summary = {"instance": cluster.name, "holds": holds, "claims": [item.document() for item in findings]}
-    return Checked(dict_with_notes(summary, cluster.notes))
+    return Checked(dict_with_notes(summary, cluster.notes, recorded_conditions(name, document)))
 
 
 def _findings(snapshot: Snapshot, document: Mapping[str, Any]) -> list[Finding]:

@@ -67,6 +67,8 @@ def apply_plan(
     from ..api.applying import steps_of
 
     steps = steps_of(plan, scheduler, steering, nodes)
+    for condition in steps.conditions:
+        print_stderr(f"warning: conditional: {condition}")
     if steps.warning:
         print_stderr(f"warning: {steps.warning}")
     if printing.output != "script":

@@ -6,7 +6,6 @@ import signal
 import sys
 import threading
 from contextlib import contextmanager
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -145,6 +144,7 @@ def _load_instances(
 
 
 def _write(result: Study, printing: Printing) -> None:
+    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.summary import study_csv, study_report
 
     if printing.output == "csv":
@@ -152,7 +152,10 @@ def _write(result: Study, printing: Printing) -> None:
         click.echo(study_csv(result), nl=False)
     else:
         wide = printing.output == "wide"
-        printing.emit(result.model_dump(by_alias=True), partial(study_report, result, wide=wide))
+        printing.emit(
+            result.model_dump(by_alias=True),
+            lambda: with_conditions(study_report(result, wide=wide), result.conditions),
+        )
     sys.stdout.flush()
 
 

@@ -39,6 +39,7 @@ GAUGES: Final[Mapping[str, _GaugeSpec]] = {
         "PDB violations by greedy in excess of the best plan's"
     ),
     "kubestow_round_proven": _GaugeSpec("Whether every tier of the best plan is proven optimal"),
+    "kubestow_round_conditions": _GaugeSpec("Unmodelled rules that could change the best plan"),
     "kubestow_tier_gap": _GaugeSpec("Gap between a tier's value and its bound, 0 if proven optimal", "tier"),
     "kubestow_fragmentation_ratio": _GaugeSpec(
         "Fraction of free capacity that the workload's pods cannot use", "resource"
@@ -103,6 +104,7 @@ class Metrics(Collector):
             "kubestow_needless_evictions": max(0, greedy.evictions - optimal.evictions),
             "kubestow_needless_budget_violations": max(0, greedy.violations - optimal.violations),
             "kubestow_round_proven": int(measures.proven),
+            "kubestow_round_conditions": measures.conditions,
             "kubestow_tier_gap": dict(measures.gaps),
             "kubestow_fragmentation_ratio": dict(measures.fragmentation),
             "kubestow_nodes_free": measures.nodes.free,

@@ -152,6 +152,7 @@ def _result_row(snapshot: Snapshot, comparison: Comparison) -> StudiedInstance:
         pending=len(optimal.placed()) + len(optimal.unschedulable),
         running=sum(1 for pod in snapshot.pods if pod.spec.node_name and not pod.is_terminal),
         status=optimal.status,
+        conditions=tuple(dict.fromkeys((*optimal.conditions, *greedy.conditions))) or None,
         admissible=optimal.stats.admissible,
         interrupted=optimal.stats.interrupted,
         seconds=optimal.stats.wall_seconds,

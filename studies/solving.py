@@ -95,6 +95,7 @@ def _solve_snapshot(run: Run, snapshot: Snapshot, digest: str, load_seconds: flo
         "running": sum(bool(pod.spec.node_name) for pod in pods),
         "status": plan.status,
         "admissible": plan.stats.admissible,
+        "conditions": "\n".join(item.cause for item in plan.conditions) or None,
         "seconds": plan.stats.wall_seconds,
     }
     rows = tuple(StudyRow(**fields, **_tier_fields(plan, n, tier)) for n, tier in enumerate(plan.tiers))

@@ -119,8 +119,8 @@ KUBERAY: Final = Project(
     },
     keys=Names(
         modelled="ray.io/{cluster group is-ray-node node-type}",
-        harmless="""ray.io/{accelerator-type availability-* region cluster-dashboard cluster-name compute-image
-            compute-template config-type *-timestamp cronjob-name disable-provisioned-head-restart
+        harmless="""ray.io/{accelerator-type availability-* cluster-dashboard cluster-name compute-image
+            compute-template config-type *-timestamp cronjob-name disable-provisioned-head-restart region
             enable-serve-service environment external-storage-namespace ft-enabled gcs-ft-deletion-timeout
             *-finalizer hash-without-replicas-and-workers-to-delete headless-worker-svc health-state
             identifier initializing-timeout job-submission-mode kuberay-operator kuberay-version market-type

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from ..plan import Sense
-from ..plan_model import DocumentModel, SparseModel
+from ..plan_model import DocumentModel, SparseModel, VerdictCondition
 
 ERROR: Final = "ERROR"
 """The status of an instance that could not be read or solved."""
@@ -53,8 +53,9 @@ class StudiedInstance(SparseModel):
     error: str | None = None
     given_admissible: bool | None = None
     knobs: dict[str, int | float | str] | None = None
+    conditions: tuple[VerdictCondition, ...] | None = None
 
-    omitted_if_none = ("given_admissible", "knobs")
+    omitted_if_none = ("given_admissible", "knobs", "conditions")
 
     @classmethod
     def failed(cls, instance: str, error: str) -> StudiedInstance:

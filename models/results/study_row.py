@@ -30,6 +30,8 @@ class StudyRow(PlanModel):
         Holds given the values of the tiers above; None for greedy.
     tier_seconds : float or None
         Seconds until the tier's value or bound last changed; None if no search was needed.
+    conditions : str or None
+        The causes of the plan's conditions, one per line.
     """
 
     run: str
@@ -59,3 +61,4 @@ class StudyRow(PlanModel):
     bound: int | None = None
     proven: bool | None = None
     tier_seconds: float | None = None
+    conditions: str | None = None

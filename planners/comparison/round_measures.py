@@ -52,6 +52,8 @@ class RoundMeasures(NamedTuple):
         Whether Ctrl-C ended the search early.
     admitted_by_moves : int
         The extra pods that `rebalance --goal admit` places, compared with a kube-scheduler that evicts none.
+    conditions : int
+        The number of unmodelled rules that could change the best plan.
     """
 
     pending: int
@@ -62,6 +64,7 @@ class RoundMeasures(NamedTuple):
     nodes: FreeNodes
     interrupted: bool = False
     admitted_by_moves: int = 0
+    conditions: int = 0
 
 
 def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
@@ -92,6 +95,7 @@ def measured(snapshot: Snapshot, options: SolveOptions) -> RoundMeasures:
         nodes=free_nodes(snapshot),
         interrupted=interrupted,
         admitted_by_moves=admitted,
+        conditions=len(optimal.conditions),
     )
 
 

@@ -56,7 +56,7 @@ def conclusion(report: StudyReport) -> str:
         sentence += f", {len(report.failed)} failed"
     if report.beside:
         sentence += f"; {report.beside} more in the folder are no longer part of the study"
-    return sentence
+    return sentence + "".join(f"; conditional: {item.cause}" for item in report.conditions)
 
 
 def scored_schedulers(report: StudyReport) -> list[str]:

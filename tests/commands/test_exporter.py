@@ -68,6 +68,7 @@ def test_solved_round_exports_every_metric():
         ("kubestow_needless_evictions",): 2,
         ("kubestow_needless_budget_violations",): 2,
         ("kubestow_round_proven",): 0,
+        ("kubestow_round_conditions",): 0,
         ("kubestow_tier_gap", "scheduled[priority=1]"): 1,
         ("kubestow_tier_gap", "fallback"): 0,
         ("kubestow_fragmentation_ratio", "cpu"): 0.25,

@@ -17,6 +17,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.rules.groups import group_of
+from ....models.conditions import conditions_of
 from ....models.errors import KubestowError, is_interrupt
 from ....models.eviction_limits import EvictionLimits
 from ....models.progress import ignore_progress
@@ -141,7 +142,10 @@ def suggest(
         if interrupted or cutoff.expired:
             break
         interrupted = examine(k, seconds=cutoff.remaining / (len(undecided) - examined))
+    asked_pods = {key for answer in answers for key in answer.pods}
+    victims = {key for item in before.plan.nominations if item.pod in asked_pods for key in item.victims}
     return SuggestDocument(
+        conditions=conditions_of(snapshot, (), (pod for pod in snapshot.pods if pod.key in victims)),
         instance=snapshot.name,
         status=before.plan.status,
         others_may_wait=options.others_may_wait,

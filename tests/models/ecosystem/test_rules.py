@@ -35,6 +35,22 @@ BYSTANDER = obj("v1", "Pod", "bystander", **template()["spec"])
 CLUSTERS = {
     "jobset.sigs.k8s.io": lambda: [job_set(replicated_job("a", 2))],
     "leaderworkerset.sigs.k8s.io": lambda: [leader_set(2)],
+    "ray.io": lambda: [
+        obj(
+            "ray.io/v1",
+            "RayJob",
+            "acme",
+            rayClusterSpec={"workerGroupSpecs": [{"groupName": "a", "replicas": 2, "template": template()}]},
+        )
+    ],
+    "training.kubeflow.org": lambda: [
+        obj(
+            "kubeflow.org/v1",
+            "TFJob",
+            "acme",
+            tfReplicaSpecs={"Worker": {"replicas": 2, "template": template()}},
+        )
+    ],
     "kueue.x-k8s.io": lambda: [*quota_queue(8), workload(pod_set(2))],
     "volcano.sh": lambda: [
         obj(VOLCANO, "Queue", "root"),
@@ -162,7 +178,7 @@ def test_fit_names_the_rules_of_its_file_and_of_the_queue(tmp_path):
             "fit - --pod acme-0",
             "drain - a1x",
         ),
-        *("rebalance - --goal admit", "what-if - --cordon a1x"),
+        *("rebalance - --goal admit", "what-if - --cordon a1x", "study - --workers 1"),
     ],
 )
 def test_condition_reaches_every_command_unless_declared_harmless(command):
@@ -201,3 +217,87 @@ def test_workloads_of_one_name_keep_their_own_conditions(marked):
     assert workloads[0]["metadata"]["name"] == workloads[1]["metadata"]["name"]
     workloads[marked]["spec"]["ceiling"] = 1
     assert list(causes(workloads).values()) == [2 + marked]
+
+
+@pytest.mark.parametrize(
+    "prefix, path",
+    [
+        ("jobset.sigs.k8s.io", "replicatedJobs.template.spec.template"),
+        ("leaderworkerset.sigs.k8s.io", "leaderWorkerTemplate.workerTemplate"),
+        ("ray.io", "rayClusterSpec.workerGroupSpecs.template"),
+        ("training.kubeflow.org", "tfReplicaSpecs.Worker.template"),
+        ("volcano.sh", "tasks.template"),
+        ("kueue.x-k8s.io", "podSets.template"),
+    ],
+)
+def test_key_beside_a_pod_templates_spec_is_named(prefix, path):
+    objects = CLUSTERS[prefix]()
+    part = objects[-1]["spec"]
+    for name in path.split("."):
+        part = part[name][0] if isinstance(part[name], list) else part[name]
+    part["nodeSelector"] = {"a": "b"}
+    field = f"spec.{path.replace('.Worker', '')}.nodeSelector"
+    assert causes(objects) == {f"the {objects[-1]['kind']} field {field}": 2}
+
+
+def test_hami_reads_only_its_own_prefix_on_nodes():
+    [node] = nodes(b1x=1)
+    node["metadata"]["annotations"] = {"nvidia.com/gpu-driver-upgrade-enabled": "true", "hami.io/a": "1"}
+    names = causes([node, *pods("acme", 1, schedulerName="hami-scheduler")])
+    assert [name for name in names if "/" in name] == ["hami.io/a"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "command",
+    [
+        "solve -",
+        "compare -",
+        "trace -",
+        "explain -",
+        "explain - new-0",
+        "explain - new-0 --why",
+        "what-if - --cordon b1x",
+        "suggest - new-0",
+        "fit - --pod new-0 --evict",
+    ],
+)
+def test_rule_of_a_victim_reaches_every_command_that_preempts(command):
+    victim = obj("v1", "Pod", "old", {"uid": "1"}, **template(ceiling=1, nodeName="a1x")["spec"])
+    check_condition(command, [*nodes(a1x=1, b1x=0), victim, *pods("new", 1, priority=5)])
+
+
+@pytest.mark.slow
+def test_rebalance_names_the_rule_of_a_pod_that_stays_pending():
+    check_condition("rebalance - --goal admit", [*nodes(a1x=0), job_set(replicated_job("a"), ceiling=1)])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("rows", ["csv", "parquet"])
+def test_condition_reaches_saved_results_and_metrics(tmp_path, monkeypatch, rows):
+    def run(command):
+        result = CliRunner().invoke(main, command.split())
+        assert result.exit_code == 0, result.output
+        return result
+
+    monkeypatch.chdir(tmp_path)
+    pod = obj("v1", "Pod", "acme", {"uid": "1"}, **template(ceiling=1)["spec"])
+    (tmp_path / "c.json").write_text(json.dumps([*nodes(a1x=1), pod]))
+    (tmp_path / "plan.json").write_text(run("solve c.json -o json").stdout)
+    (tmp_path / "study.yaml").write_text("name: s\ninstances: [c.json]")
+    run(f"study study.yaml --into runs --workers 1 --rows {rows}")
+    cause = "not modelled: the Pod field spec.ceiling"
+    for command in ("check plan.json", "study-report runs"):
+        assert f"; conditional: {cause}" in " ".join(run(command).stdout.split())
+        assert json.loads(run(f"{command} -o json").stdout)["conditions"][0]["cause"] == cause
+    assert cause in run("apply-plan plan.json -o script").stderr
+    assert "kubestow_round_conditions 1.0" in run("exporter c.json --once").stdout
+
+
+@pytest.mark.parametrize("version", ["1.36", "1.37"])
+def test_rule_of_a_gangs_victim_is_a_condition(version):
+    old = kubestow.pod("old").req(cpu="2").on("n").annotate("volcano.sh/a", "1")
+    new = kubestow.pod("new").req(cpu="1").priority(5).member("g").times(2)
+    group = kubestow.group("g", gang=2, priority=5)
+    cluster = kubestow.cluster(kubestow.node("n", cpu="2"), old, group, new, kube_version=version)
+    assert [item.pods for item in kubestow.trace(cluster).conditions] == [("default/old",)]
