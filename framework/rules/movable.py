@@ -32,7 +32,7 @@ from .protection import do_not_disrupt, local_data
 from .shared_volumes import merged_sets, volume_sharers
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Mapping
+    from collections.abc import Container, Iterable, Iterator, Mapping
 
     from ...models.lifecycle.quotas import QuotaLimit
     from ...models.moves import MoveOptions
@@ -222,11 +222,17 @@ def _restarts(cluster: Cluster) -> Restarts:
 
 def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason | None:
     """Return why running pod i may not move, regardless of other pods; None if it may."""
+    return next(reasons_against(cluster, i, options), None)
+
+
+def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[UnmovableReason]:
+    """Yield every reason why running pod i may not move, regardless of other pods."""
     info = cluster.pods[i]
     pod = info.pod
     annotations = pod.metadata.annotations
     if is_daemon(pod) or is_mirror(pod):
-        return "daemon" if is_daemon(pod) else "mirror"
+        yield "daemon" if is_daemon(pod) else "mirror"
+        return
     volumes = local_data(pod)
     factory = _factory(cluster)
     template = factory.owners.template(pod)
@@ -252,12 +258,11 @@ def why_not(cluster: Cluster, i: int, options: MoveOptions) -> UnmovableReason |
         ("not-replaced", info.key in _finished_workers(cluster)),
         ("unready-predecessor", info.key in _behind_unready(cluster)),
     )
-    for reason, holds in rules:
-        if holds:
-            return reason
+    yield from (reason for reason, holds in rules if holds)
     if len(budgets_covering(cluster, i)) > 1 and not ignores_budgets(pod):
-        return "several-budgets"
-    return "not-admitted" if factory.rejects_replacement(pod) else None
+        yield "several-budgets"
+    if factory.rejects_replacement(pod):
+        yield "not-admitted"
 
 
 @cached(Dependency.INPUT)

@@ -94,7 +94,7 @@ _CONDITIONS: Final = frozenset(
     )
 )
 _REASONS: Final = frozenset(
-    ("Unschedulable", "SchedulingGated", "PreemptionByScheduler", "Infeasible", "Deferred")
+    ("Unschedulable", "SchedulingGated", "PreemptionByScheduler", "Infeasible", "Deferred", "SyncFailed")
 )
 _CLASS_RESOURCE: Final = "deviceclass.resource.kubernetes.io/"
 _OBJECT_COUNT_QUOTA: Final = re.compile(

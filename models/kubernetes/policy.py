@@ -6,7 +6,7 @@ from pydantic import Field, PlainValidator
 
 from .base import Int32, Int64, KubeModel, Timestamp, shared
 from .label_selectors import LabelSelector
-from .meta import KubeObject
+from .meta import Condition, KubeObject
 
 
 def _int_or_text(value: Any) -> int | str:
@@ -43,6 +43,13 @@ class PodDisruptionBudgetStatus(KubeModel):
     expected_pods: Int32 = 0
     observed_generation: Int64 | None = None
     disrupted_pods: dict[str, Timestamp] = Field(default_factory=dict)
+    conditions: tuple[Condition, ...] | None = None
+
+    @property
+    def sync_failure(self) -> str:
+        """Why the disruption controller could not compute this status; empty if it could."""
+        failures = (item for item in self.conditions or () if item.reason == "SyncFailed")
+        return next((": ".join(filter(None, (item.reason, item.message))) for item in failures), "")
 
 
 class PodDisruptionBudget(KubeObject):

@@ -93,7 +93,6 @@ _UNREAD: Final = {
         "scaleIO storageos"
     ),
     "PersistentVolumeStatus": "lastPhaseTransitionTime message reason",
-    "PodDisruptionBudgetStatus": "conditions",
     "PodGroup": "name policy",
     "PodGroupSpec": "podGroupTemplateRef",
     "PodResourceClaim": "source",

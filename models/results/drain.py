@@ -15,7 +15,7 @@ Verdict = Literal["possible", "impossible", "undecided"]
 class UnmovedPod(PlanModel):
     """An unmovable pod on a drained node; `blocks` is true if it prevents the drain.
 
-    `reason` is a code, and `words` a message for the user.
+    `reason` is the code of the first reason. `words` describes all reasons, and `remedy` how to lift them.
     """
 
     pod: str
@@ -23,6 +23,8 @@ class UnmovedPod(PlanModel):
     reason: str
     words: str
     blocks: bool
+    owner: str = ""
+    remedy: str = ""
 
 
 class Shortage(PlanModel):
@@ -47,7 +49,7 @@ class Shortage(PlanModel):
 class Remedy(PlanModel):
     """A change to a PodDisruptionBudget or its pods that allows a disruption; `words` describes it."""
 
-    field: Literal["maxUnavailable", "minAvailable", "replicas", "healthy"]
+    field: Literal["maxUnavailable", "minAvailable", "replicas", "healthy", "unhealthyPodEvictionPolicy"]
     value: int
     words: str
 
@@ -76,6 +78,8 @@ class Obstacle(PlanModel):
     operator : str
         For `budget`: the kind of an operator's object that may open it during the drain. Such an obstacle
         does not prove that the drain is impossible.
+    sync_failure : str
+        For `budget`: its SyncFailed condition, if it has one.
     """
 
     kind: Literal["unmovable", "budget", "room", "order"]
@@ -87,6 +91,7 @@ class Obstacle(PlanModel):
     fit: int | None = None
     remedies: tuple[Remedy, ...] = ()
     operator: str = ""
+    sync_failure: str = ""
 
 
 class Stage(PlanModel):

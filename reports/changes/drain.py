@@ -7,6 +7,7 @@ An *obstacle* is a reason why no drain order exists. A PodDisruptionBudget (PDB)
 disruption; an operator that manages it may *open* it during the drain.
 """
 
+from collections import Counter, defaultdict
 from collections.abc import Iterator
 from typing import Final
 
@@ -18,12 +19,13 @@ from ...models.results.drain import Drain, DrainBaseline, Obstacle
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.section import RowGroup
-from ..terminal.text import count, listed
+from ..terminal.text import LongText, count, listed
+from ..terminal.workloads import PodNames, workload_of
 from .execution import execution_lines
 
 _VERDICTS: Final = {
     "impossible": "impossible, proven: no order empties these nodes",
-    "undecided": "undecided: no order was found, and no proof that there is none",
+    "undecided": "undecided: no order was found, and no proof that there is none; raise --time-limit",
 }
 
 
@@ -86,33 +88,41 @@ def _stranded_text(number: int) -> str:
 
 
 def _obstacles(answer: Drain) -> list[RenderableType]:
-    rows: list[tuple[str, ...]] = [
-        (
-            listed(obstacle.nodes, 3),
-            listed(obstacle.pods, 3),
-            describe_obstacle(obstacle),
-            ", or ".join(remedy.words for remedy in obstacle.remedies),
-        )
-        for obstacle in answer.obstacles
+    """Return a row for each blocker with its remedy; those that differ only in their pods share a row."""
+    blockers: dict[tuple[str, str], tuple[list[str], list[str]]] = defaultdict(lambda: ([], []))
+    for pod in (pod for pod in answer.staying if pod.blocks):
+        nodes, pods = blockers[pod.words, pod.remedy]
+        nodes.append(pod.node)
+        pods.append(pod.pod)
+    for obstacle in (each for each in answer.obstacles if each.kind != "unmovable"):
+        nodes, pods = blockers[describe_obstacle(obstacle), _remedy(obstacle, answer)]
+        nodes += obstacle.nodes
+        pods += obstacle.pods
+    rows = [
+        (LongText(", ".join(dict.fromkeys(nodes))), PodNames(", ".join(dict.fromkeys(pods))), *texts)
+        for texts, (nodes, pods) in blockers.items()
     ]
-    columns: tuple[str, ...] = ("node", "pods", "why", "remedy")
-    if not any(obstacle.remedies for obstacle in answer.obstacles):
-        columns = columns[:-1]
-        rows = [row[:-1] for row in rows]
-    parts = section(
-        "Why no order exists" if answer.verdict == "impossible" else "Obstacles",
-        columns,
-        rows,
-        plural_noun="obstacles",
-        row_groups=[
-            RowGroup(obstacle.nodes, ("", *row[2:]))
-            for obstacle, row in zip(answer.obstacles, rows, strict=True)
-        ],
-        noun="node",
-    )
+    title = "Why no order exists" if answer.verdict == "impossible" else "Obstacles"
+    parts = section(title, ("node", "pods", "why", "remedy"), rows, plural_noun="obstacles")
+    if remedies := [pod.remedy for pod in answer.staying if pod.blocks]:
+        if options := sorted({part for text in remedies for part in text.split(" and ") if part[:2] == "--"}):
+            parts.append(Text(f"  To move protected pods, add {' '.join(options)}"))
+        parts.append(Text("  To drain around the pods that may not move, add --leave-unmovable"))
     if answer.once_open is not None:
         parts.append(Text(f"  Once each of these PDBs allows one disruption: {answer.once_open}."))
     return parts
+
+
+def _remedy(obstacle: Obstacle, answer: Drain) -> str:
+    if obstacle.remedies:
+        return ", or ".join(remedy.words for remedy in obstacle.remedies)
+    if obstacle.kind == "budget":
+        return (
+            "cordon the node and wait for the operator" if obstacle.operator else "repair or delete the PDB"
+        )
+    if answer.rolling is None:
+        return "add a node that suits them, or --rolling 1 if the nodes come back"
+    return "add a node that suits them" + (f", or relax PDB {obstacle.budget}" if obstacle.budget else "")
 
 
 def describe_obstacle(obstacle: Obstacle) -> str:
@@ -120,7 +130,9 @@ def describe_obstacle(obstacle: Obstacle) -> str:
     shortage = obstacle.shortage
     match obstacle.kind:
         case "unmovable":
-            return "may not move (below)"
+            return "may not move"
+        case "budget" if obstacle.sync_failure:
+            return f"PDB {obstacle.budget} allows no disruption: {obstacle.sync_failure}"
         case "budget" if obstacle.operator:
             return f"PDB {obstacle.budget} is closed, but the operator of {obstacle.operator} may open it"
         case "budget":
@@ -195,10 +207,19 @@ def _baseline_failures(baseline: DrainBaseline) -> list[RenderableType]:
 
 
 def _unmoved_pods(answer: Drain) -> list[RenderableType]:
-    rows = [
-        (pod.pod, pod.node, pod.words, "yes" if pod.blocks else "no")
-        for pod in sorted(answer.staying, key=lambda pod: not pod.blocks)
+    """List the pods that stay without blocking the drain, with one row for each DaemonSet."""
+    staying = [pod for pod in answer.staying if not pod.blocks]
+    daemons = Counter(pod.owner or workload_of(pod.pod) for pod in staying if pod.reason == "daemon")
+    rows = [(pod.pod, pod.node, pod.words) for pod in staying if pod.reason != "daemon"]
+    row_groups = [RowGroup((row[0],), ("", row[2])) for row in rows]
+    daemon_rows = [(name.removeprefix("DaemonSet "), str(number)) for name, number in daemons.items()]
+    return [
+        *section("Pods that stay", ("pod", "node", "why"), rows, plural_noun="pods", row_groups=row_groups),
+        *section(
+            "DaemonSet pods, which stay",
+            ("DaemonSet", "pods"),
+            daemon_rows,
+            right_aligned=(1,),
+            plural_noun="DaemonSets",
+        ),
     ]
-    row_groups = [RowGroup((row[0],), ("", *row[2:])) for row in rows]
-    columns = ("pod", "node", "why", "blocks the drain")
-    return section("Pods that stay", columns, rows, plural_noun="pods", row_groups=row_groups)

@@ -29,6 +29,7 @@ _LISTINGS: Final = frozenset(
         "pods",
         "nodes",
         "kinds of nodes",
+        "DaemonSets",
         "moves",
         "evictions",
         "claims",
@@ -43,6 +44,7 @@ _LISTINGS: Final = frozenset(
         "groups",
         "operations",
         "points",
+        "priorities",
         "requests",
     }
 )

@@ -35,8 +35,8 @@ def test_documented_examples_match_output(command, output):
     assert run(*arguments, code=0 if "kubestow:   possible" in output else 1).stdout == output
 
 
-def test_docs_have_one_possible_and_two_impossible_drains():
-    assert ["impossible, proven" in output for _, output in BLOCKS] == [False, True, True]
+def test_docs_have_one_possible_and_one_impossible_drain():
+    assert ["impossible, proven" in output for _, output in BLOCKS] == [False, True]
 
 
 def test_document_has_every_step():

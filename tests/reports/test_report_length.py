@@ -59,11 +59,11 @@ def test_cell_of_many_pods_is_grouped_unless_every_row_is_shown():
 def test_drain_obstacles_with_the_same_reason_share_a_row():
     answer = Drain.model_validate(ks.drain("drain-no-room", ["a-1"], workers=1).to_dict())
     (shortage,) = answer.obstacles
-    pinned = [shortage.model_copy(update={"kind": "unmovable", "nodes": (f"m{k}",)}) for k in range(300)]
+    pinned = [shortage.model_copy(update={"kind": "order", "nodes": (f"m{k}",)}) for k in range(300)]
     lines = printed([drain_report(answer.model_copy(update={"obstacles": (*pinned, shortage)}))])
     assert len(lines) <= LINES
-    assert any(line.startswith("290 nodes: such as m10") for line in lines)
-    assert any(line.startswith("1 node: a-1") for line in lines)
+    assert any(line.startswith("m0, m1, (296 more)") for line in lines)
+    assert any(line.startswith("a-1") for line in lines)
 
 
 def test_simulation_opens_with_its_outcome_and_counts_excess_notes():

@@ -18,7 +18,6 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....framework.rules.movable import DELETED_WITH_NODE, DESCRIPTIONS
 from ....models.errors import is_interrupt
 from ....models.progress import ignore_progress
 from ....models.results.drain import (
@@ -38,11 +37,12 @@ from .drain_steps import check_drained, drain_errors, stages_of
 from .emptying import EmptyingResult, NodeEmptier
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
 from .replay import replay_changes
+from .staying import staying_pods
 from .steps import steps_of
 from .task import DrainOptions, task_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
@@ -127,7 +127,7 @@ def drain(
         )
         interrupted = once_open is None
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
-    staying = tuple(_staying(task))
+    staying = tuple(staying_pods(task))
     return Drain(
         instance=snapshot.name,
         nodes=tuple(map(task.name, task.nodes)),
@@ -144,7 +144,10 @@ def drain(
         if drain_search.changes is not None
         else (),
         in_name_order=_baseline_document(
-            baseline_task, baseline, baseline_run, [each for each in _staying(baseline_task) if each.blocks]
+            baseline_task,
+            baseline,
+            baseline_run,
+            [each for each in staying_pods(baseline_task) if each.blocks],
         ),
         assumptions=tuple(drain_assumptions(snapshot, task, possible=drain_search.changes is not None)),
         stats=DrainStats(
@@ -351,21 +354,6 @@ class _DrainSearch:
         return max_placeable(
             self.task.move_cluster, state, pods, closed, search, self._progress, others_stay=others_stay
         )
-
-
-def _staying(task: DrainTask) -> Iterator[UnmovedPod]:
-    """Yield the pods on the drained nodes that do not move, with the reasons."""
-    cluster, nodes = task.move_cluster.cluster, frozenset(task.nodes)
-    for i, reason in task.move_cluster.movable.unmovable_reasons.items():
-        info = cluster.pods[i]
-        if info.initial_node in nodes:
-            yield UnmovedPod(
-                pod=info.key,
-                node=task.name(info.initial_node),
-                reason=reason,
-                words=DESCRIPTIONS[reason],
-                blocks=reason not in DELETED_WITH_NODE and not task.options.leave_unmovable,
-            )
 
 
 def _baseline_document(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
@@ -25,6 +26,7 @@ def chosen_nodes(
         If a name or the selector matches no node.
     """
     existing = {node.name for node in snapshot.nodes}
+    names = [re.sub("^(no|nodes?)/", "", name) for name in names]
     for name in names:
         if name not in existing:
             near = get_close_matches(name, existing, n=1)

@@ -19,7 +19,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
 from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
-from ....models.kubernetes.budgets import fill_status
+from ....models.kubernetes.budgets import fill_status, is_healthy
 from ....models.kubernetes.label_index import LabelIndex
 from ....models.kubernetes.policy import PodDisruptionBudgetStatus
 from ....models.kubernetes.workload_kinds import KindTable
@@ -79,7 +79,9 @@ def closed_budgets(move_cluster: MoveCluster, pods: Iterable[int]) -> Iterator[O
         # database that has a single instance.
         controller = budget_opening_controller(kinds, members[0])
         fixes: tuple[Remedy, ...]
-        if controller and controller.switches_over:
+        if failure := sources[key].status.sync_failure:  # no operator can open such a budget
+            operator, fixes = "", remedies.without_scale(sources[key])
+        elif controller and controller.switches_over:
             # As with a database, the operator opens the budget only after a failover to another instance.
             fixes = (
                 Remedy(field="healthy", value=1, words="a ready instance on a node that is not drained"),
@@ -88,6 +90,9 @@ def closed_budgets(move_cluster: MoveCluster, pods: Iterable[int]) -> Iterator[O
             fixes = ()  # the budget is the operator's to change
         else:
             fixes = remedies.of(sources[key])
+            if not any(is_healthy(pod, {}, snapshot.now) for pod in members):
+                words = "unhealthyPodEvictionPolicy AlwaysAllow"
+                fixes += (Remedy(field="unhealthyPodEvictionPolicy", value=1, words=words),)
         yield Obstacle(
             kind="budget",
             pods=tuple(cluster.pods[i].key for i in covered),
@@ -95,6 +100,7 @@ def closed_budgets(move_cluster: MoveCluster, pods: Iterable[int]) -> Iterator[O
             budget=key,
             remedies=fixes,
             operator=operator,
+            sync_failure=failure,
         )
 
 
@@ -241,15 +247,26 @@ class BudgetRemedies:
         self._index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in snapshot.pods])
         self._scales = Owners(snapshot)
 
+    def _pods(self, budget: PodDisruptionBudget) -> list[Pod]:
+        selector = budget.spec.selector
+        numbers = () if selector is None else self._index.select((budget.namespace,), selector.compiled)
+        return [self._snapshot.pods[number] for number in numbers]
+
+    def without_scale(self, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
+        """Return an integer minAvailable, the only form that needs no scale of the pods' owners."""
+        value = max(sum(is_healthy(pod, {}, self._snapshot.now) for pod in self._pods(budget)) - 1, 0)
+        remedy = Remedy(
+            field="minAvailable", value=value, words=f"replace its limit with minAvailable {value}"
+        )
+        return () if isinstance(budget.spec.min_available, int) else (remedy,)
+
     def of(self, budget: PodDisruptionBudget) -> tuple[Remedy, ...]:
         """Return single changes after which a budget allows one disruption, if any exist.
 
         Each is the smallest sufficient change of one field. A change of the budget itself is verified with
         the disruption controller's arithmetic (`models.kubernetes.budgets`); a change of its pods is not.
         """
-        snapshot, selector = self._snapshot, budget.spec.selector
-        numbers = () if selector is None else self._index.select((budget.namespace,), selector.compiled)
-        pods = [snapshot.pods[number] for number in numbers]
+        snapshot, pods = self._snapshot, self._pods(budget)
 
         def status_with(**spec: object) -> PodDisruptionBudgetStatus:
             changed = budget.model_copy(

@@ -55,7 +55,9 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     obstacles: list[Obstacle] = []
     if not task.options.leave_unmovable:
         obstacles += unmovable(move_cluster, task.nodes)
-    obstacles += closed_budgets(move_cluster, task.pods)
+    # A PDB may still block a pod after an option has made it movable.
+    blocking = [move_cluster.cluster.pod_index[key] for each in obstacles for key in each.pods]
+    obstacles += closed_budgets(move_cluster, [*task.pods, *blocking])
 
     def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
         uncordoned = np.ones(move_cluster.cluster.n_nodes, dtype=np.bool_)

@@ -1,0 +1,62 @@
+"""List the pods that a drain does not move, with every reason and its remedy."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ....framework.rules.eviction_budgets import budgets_covering
+from ....framework.rules.movable import DELETED_WITH_NODE, DESCRIPTIONS, UnmovableReason, reasons_against
+from ....models.lifecycle.owners import owner_key
+from ....models.results.drain import UnmovedPod
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from .task import DrainTask
+
+REMEDIES: Final[Mapping[UnmovableReason, str]] = {
+    "no-controller": "delete the pod (kubectl drain needs --force)",
+    "other-scheduler": "add a profile for scheduler {scheduler} to the input",
+    "never-move": "narrow --never-move",
+    "safe-to-evict": "--ignore-annotations",
+    "do-not-disrupt": "--ignore-annotations",
+    "empty-dir": "--delete-emptydir-data",
+    "host-path": "--ignore-host-path",
+    "evicted-whole": "stop the whole group, or let it finish",
+    "several-budgets": "keep only one of the PDBs {budgets}",
+    "names-node": "remove nodeName from {owner}",
+    "fails-job": "let {owner} finish, or allow it more retries",
+    "not-admitted": "relax the LimitRange or ResourceQuota of namespace {namespace}",
+    "exceeds-quota": "raise the ResourceQuota of namespace {namespace}",
+    "shared-volume": "make the volume's other pods movable",
+    "not-replaced": "let {owner} finish",
+    "unready-predecessor": "repair the unready pods of {owner}",
+    "restarts-group": "stop the whole group, or let it finish",
+}
+
+
+def staying_pods(task: DrainTask) -> Iterator[UnmovedPod]:
+    """Yield the pods on the drained nodes that do not move."""
+    cluster, nodes = task.move_cluster.cluster, frozenset(task.nodes)
+    for i, reason in task.move_cluster.movable.unmovable_reasons.items():
+        info = cluster.pods[i]
+        if info.initial_node not in nodes:
+            continue
+        reasons, remedy, owner = [reason], "", " ".join(owner_key(info.pod)).strip()
+        if reason not in DELETED_WITH_NODE:
+            reasons = list(dict.fromkeys((reason, *reasons_against(cluster, i, task.options.moves))))
+            # A deleted pod needs no other remedy.
+            remedies = [REMEDIES[reason]] if reason == "no-controller" else [REMEDIES[r] for r in reasons]
+            budgets = ", ".join(budget.key for budget in budgets_covering(cluster, i))
+            remedy = " and ".join(dict.fromkeys(remedies)).format(
+                owner=owner, budgets=budgets, namespace=info.namespace, scheduler=info.scheduler
+            )
+        yield UnmovedPod(
+            pod=info.key,
+            node=task.name(info.initial_node),
+            reason=reason,
+            words="; ".join(DESCRIPTIONS[each] for each in reasons),
+            blocks=bool(remedy) and not task.options.leave_unmovable,
+            owner=owner,
+            remedy=remedy,
+        )
