@@ -304,7 +304,7 @@ class Answer(Result):
         from ..reports.diagnosis.explain import explain_report
         from ..reports.diagnosis.why import why_report
 
-        return why_report(self.document) if self._is_from_why else explain_report(self.document, view)
+        return (why_report if self._is_from_why else explain_report)(self.document, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each blocking rule, or for each node."""

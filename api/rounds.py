@@ -23,6 +23,7 @@ from ..models.moves import MoveOptions
 from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import sparing_time_factor
 from ..planners.comparison.without_violations import with_alternative
+from ..planners.diagnosis.pending.root_cause import root_cause
 from ..planners.diagnosis.pending.summary import pending_causes, pending_summary
 from ..solver.failures import collecting_errors
 from .arguments import require_integer, require_string
@@ -361,7 +362,13 @@ def explain(
     require_string("pod", pod)
     cluster = cluster_from(instance)
     snapshot = _with_limits(cluster, limits)
-    document = explain_pod(snapshot, pod_key(cluster, pod), alone=alone, watch=observer(progress).watch)
+    document = explain_pod(
+        snapshot,
+        pod_key(cluster, pod),
+        alone=alone,
+        watch=observer(progress).watch,
+        diagnose=lambda *pod_in_state: root_cause(*pod_in_state).document(),
+    )
     if document["node"] is None:
         missing = missing_kinds_for_pod(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]

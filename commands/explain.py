@@ -89,8 +89,8 @@ def explain(
     Without POD, groups all pods that kube-scheduler leaves pending by root cause, and names the next command
     for each. The time limit is then 10 seconds by default.
 
-    POD is NAMESPACE/NAME, a name with --namespace, or a unique name. The pod is tried at its turn in the
-    queue. For each node, the output lists the rejecting filters, the shortfall and the preemption victims.
+    POD is NAME, NAMESPACE/NAME or TYPE/NAME, such as deploy/web. The pod is tried at its turn in the queue.
+    For each node, the output lists the rejecting filters, the shortfall and the preemption victims.
     With --why, the answer covers all possible plans and includes a proof.
     """
     # click always assigns the last argument to POD, even if only an INSTANCE was given.
@@ -134,12 +134,12 @@ def _prove(
 
     search = search_keywords(cli_options)
     [(cluster, _)] = clusters(instances, cli_options)
-    in_namespace = printing.namespace is not None and "/" not in pod
-    name = f"{printing.namespace}/{pod}" if in_namespace else pod
+    name = rounds.pod_key(cluster, pod, printing.namespace) if printing.namespace else pod
     with delayed_status() as announce, observed(announce=announce) as progress:
         result = rounds.why(cluster, name, headline=headline, cores=cores, progress=progress, **search)
+    view = replace(printing, namespace=None).view_of(cluster.snapshot, instances)
     nodes = sorted(set(result.document.get("placed", {}).values()))
-    printing.show(result, cluster, (f"node/{node}" for node in nodes))
+    printing.show(result, cluster, (f"node/{node}" for node in nodes), view)
     if result.document.get("interrupted"):
         exit_with(INTERRUPTED, "interrupted; this was the best answer so far")
 
@@ -159,7 +159,9 @@ def _explain_pod(
     with observed() as progress:
         result = rounds.explain(cluster, name, alone=alone, limits=limits, progress=progress)
     names = (f"node/{node['node']}" for node in result.document["nodes"] if node["fits"])
-    printing.show(result, cluster, names, replace(printing, namespace=None).view_of(cluster.snapshot))
+    printing.show(
+        result, cluster, names, replace(printing, namespace=None).view_of(cluster.snapshot, instances)
+    )
 
 
 def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -> bool:
@@ -170,7 +172,7 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
         return len(others) == 1  # openb takes two files
     if others or cli_options["live"]:
         return False
-    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz")) or Path(last).is_file():
+    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz", ".xz", ".bz2")) or Path(last).is_file():
         return True
     return not is_kubectl_plugin() and (Path(last).exists() or last in catalogue.names())
 

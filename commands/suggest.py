@@ -90,7 +90,7 @@ def suggest(
     places the pod or pod group and no other pod is worse off. Each suggestion is solved, replayed and printed
     as kubectl commands.
     """
-    from ..api import changes
+    from ..api import changes, rounds
     from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.templates import load_templates
 
@@ -100,9 +100,9 @@ def suggest(
     reject_repeated_stdin((*instances, *node_groups, *([] if costs is None else [costs])))
     step_costs = None if costs is None else load_costs(costs)
     templates = [item for path in node_groups for item in load_templates(path)]
-    if name is not None and printing.namespace is not None and "/" not in name:
-        name = f"{printing.namespace}/{name}"
     with operation(instances, cli_options) as (cluster, search):
+        if name is not None and printing.namespace:
+            name = rounds.pod_key(cluster, name, printing.namespace)
         result = changes.suggest(
             cluster,
             name,

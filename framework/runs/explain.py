@@ -7,15 +7,14 @@ that near misses can be listed first.
 (`_nodes`). Pods (`i`, `j`) and nodes (`n`) are indices into the `Cluster`.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.kueue import WORKLOAD
 from ...models.kubernetes.queueing import UNQUEUED
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
@@ -36,6 +35,7 @@ from ..workload.cycle import schedule_group
 from ..workload.outcome import MemberOutcome
 from ..workload.units import initial_state, scheduling_units
 from .causes import causes, terminating_in_the_way
+from .pod_names import pending_pods_of
 from .quota_causes import quota_causes
 
 if TYPE_CHECKING:
@@ -80,10 +80,16 @@ class _Turn:
     message: str
     group: str = ""
     placement: str = ""
+    before_group: State | None = None
 
 
 def explain(
-    snapshot: Snapshot, name: str, *, alone: bool = False, watch: ProgressListener = ignore_progress
+    snapshot: Snapshot,
+    name: str,
+    *,
+    alone: bool = False,
+    watch: ProgressListener = ignore_progress,
+    diagnose: Callable[[Cluster, State, int], Mapping[str, str]] | None = None,
 ) -> dict[str, Any]:
     """Explain one pod.
 
@@ -97,6 +103,8 @@ def explain(
         queue, after the pods before it were placed.
     watch : ProgressListener
         Receives progress in pods indexed.
+    diagnose : callable, optional
+        Returns the `rootCause` of a pod that gets no node.
 
     Returns
     -------
@@ -121,6 +129,8 @@ def explain(
         document["queueStatus"] = queueing.status
     queue = [k for k in cluster.pending if (group := group_of(cluster, k)) is None or group.enqueued]
     if i not in queue:
+        if diagnose:
+            document["rootCause"] = diagnose(cluster, State.initial(cluster), i)
         return {
             **document,
             "place": None,
@@ -133,26 +143,14 @@ def explain(
     document["queue"] = len(queue)
     turn = _turn(cluster, i, alone=alone)
     rows = _nodes(cluster, turn)
+    if diagnose and turn.cycle.node < 0:
+        document["rootCause"] = diagnose(cluster, turn.before_group or turn.state, i)
     other_causes: list[dict[str, Any]] = []
     if turn.cycle.outcome != "bound":
         exceeded = quota_causes(cluster, turn.state, i)
         other_causes = [{"kind": "quota", **item.document()} for item in exceeded]
         other_causes += causes(rows)
     return {**document, **_outcome(cluster, turn), "causes": other_causes, "nodes": rows}
-
-
-def _first_pod_of_job(cluster: Cluster, name: str) -> list["Pod"]:
-    """Return the first waiting pod of each Job or Kueue Workload with this name."""
-    pods: dict[str, Pod] = {}
-    for pod in cluster.snapshot.pods:
-        controller = pod.metadata.controller
-        job = controller.name if controller and controller.kind == "Job" else None
-        owners = filter(None, (job, pod.metadata.annotations.get(WORKLOAD)))
-        if not (pod.spec.node_name or pod.is_terminal) and any(
-            name in (owner, f"{pod.namespace}/{owner}") for owner in owners
-        ):
-            pods.setdefault(pod.namespace, pod)
-    return list(pods.values())
 
 
 def find_pod(cluster: Cluster, name: str) -> int:
@@ -165,7 +163,7 @@ def find_pod(cluster: Cluster, name: str) -> int:
     """
     matches = [pod for pod in cluster.snapshot.pods if name in (pod.key, pod.name)]
     instance = cluster.snapshot.name
-    matches = matches or _first_pod_of_job(cluster, name)
+    matches = matches or pending_pods_of(cluster.snapshot, name)
     if not matches:
         waiting = [cluster.pods[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)]
         choices = {info.key if "/" in name else info.pod.name for info in waiting}
@@ -221,13 +219,14 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
     if not alone:
         for unit in scheduling_units(cluster, cluster.pending):
             if isinstance(unit, Group):
+                before = state.copy() if i in unit.pending else None
                 group = schedule_group(cluster, state, unit, pdb_tracker)
                 if group is None:
                     continue
                 if i in unit.pending:
                     for member in group.members(state, pdb_tracker):
                         if member.cycle.pod == i:
-                            return _turn_of_member(state, member, pdb_tracker)
+                            return replace(_turn_of_member(state, member, pdb_tracker), before_group=before)
                 group.apply_to(state, pdb_tracker)
             elif unit == i:
                 break

@@ -17,7 +17,9 @@ from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.meta import ObjectMeta
+from ...models.kubernetes.node import Taint
 from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.queueing import NO_FLAVOR
 from ...models.kubernetes.requests import pod_requests
 from .node_affinity import with_required_terms
 from .translation import Translation
@@ -41,6 +43,26 @@ class FlavorChoice(NamedTuple):
         first, *others = (flavor.spec.node_labels for flavor in self.flavors)
         common = self.common_labels()
         return tuple(key for key in first if key not in common and all(key in item for item in others))
+
+
+def untolerated_taints(flavor: kueue.ResourceFlavorSpec, pod: Pod) -> list[Taint]:
+    """Return the taints for which Kueue does not give a flavor to a pod."""
+    return [
+        taint
+        for taint in flavor.node_taints
+        if taint.effect != "PreferNoSchedule"
+        and not any(
+            toleration.key in ("", taint.key)
+            and toleration.effect in ("", taint.effect)
+            and (toleration.operator == "Exists" or toleration.value == taint.value)
+            for toleration in (*pod.spec.tolerations, *flavor.tolerations)
+        )
+    ]
+
+
+def taint_text(taint: Taint) -> str:
+    """Format a taint as kubectl does."""
+    return f"{taint.key}{'=' if taint.value else ''}{taint.value}:{taint.effect}"
 
 
 class Flavors:
@@ -129,8 +151,16 @@ class Flavors:
         else:
             choices = self._eligible_in_queue(queue, request, pods[0])
         if not all(choice.flavors for choice in choices):
-            reason = "no Kueue ResourceFlavor matches the topology request, node selector and tolerations"
-            self._translation.keep_pending(reason, pods)
+            empty = {choice.resources for choice in choices if not choice.flavors}
+            offered = self._offered(queue) if queue else [FlavorChoice(list(self._flavors.values()))]
+            mismatches = "; ".join(
+                f"ResourceFlavor {flavor.name} {text}"
+                for choice in offered
+                if choice.resources in empty
+                for flavor in choice.flavors
+                for text in self._mismatches(flavor.spec, request, pods[0])
+            )
+            self._translation.keep_pending(f"{NO_FLAVOR}: {mismatches}" if mismatches else NO_FLAVOR, pods)
             return []
         return choices
 
@@ -149,7 +179,7 @@ class Flavors:
         if not self._input_has_flavors:
             return []
         flavors = self._flavors.values()
-        return [FlavorChoice([item for item in flavors if self._is_compatible(item.spec, request, pod)])]
+        return [FlavorChoice([item for item in flavors if not self._mismatches(item.spec, request, pod)])]
 
     def _eligible_in_queue(
         self, queue: ClusterQueue, request: kueue.TopologyRequest, pod: Pod
@@ -168,7 +198,7 @@ class Flavors:
 
         def is_eligible(flavor: kueue.ResourceFlavor) -> bool:
             has_topology = bool(flavor.spec.topology_name)
-            return has_topology == needs_topology and self._is_compatible(flavor.spec, request, pod)
+            return has_topology == needs_topology and not self._mismatches(flavor.spec, request, pod)
 
         return [FlavorChoice(list(filter(is_eligible, choice.flavors)), choice.resources) for choice in used]
 
@@ -179,26 +209,16 @@ class Flavors:
         topology = self._topologies.get(flavor.topology_name)
         return topology is None or bool(topology.labels_down_to(level))
 
-    def _is_compatible(
+    def _mismatches(
         self, flavor: kueue.ResourceFlavorSpec, request: kueue.TopologyRequest, pod: Pod
-    ) -> bool:
-        """Whether a flavor has the requested levels, matches the pod's selector, and has tolerated taints."""
-        has_levels = all(self._has_level(flavor, level) for level in request.levels)
-        matches_selector = all(
-            pod.spec.node_selector.get(key, value) == value for key, value in flavor.node_labels.items()
-        )
-        tolerations = (*pod.spec.tolerations, *flavor.tolerations)
-        tolerates_taints = all(
-            any(
-                toleration.key in ("", taint.key)
-                and toleration.effect in ("", taint.effect)
-                and (toleration.operator == "Exists" or toleration.value == taint.value)
-                for toleration in tolerations
-            )
-            for taint in flavor.node_taints
-            if taint.effect != "PreferNoSchedule"
-        )
-        return has_levels and matches_selector and tolerates_taints
+    ) -> list[str]:
+        """Describe each level, label and taint by which a flavor does not suit a pod."""
+        selector, labels = pod.spec.node_selector, flavor.node_labels
+        return [
+            *(f"has no topology level {key}" for key in request.levels if not self._has_level(flavor, key)),
+            *(f"has {k}={v}, not {selector[k]}" for k, v in labels.items() if selector.get(k, v) != v),
+            *(f"has the untolerated taint {taint_text(taint)}" for taint in untolerated_taints(flavor, pod)),
+        ]
 
     def label_keys_of_level(
         self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str

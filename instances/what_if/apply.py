@@ -9,9 +9,12 @@ from ...models.errors import KubestowError
 from ...models.inputs import changes
 from ...models.inputs.changes import Change, ChangedCluster, ChangeSet
 from ...models.kubernetes.config import KubeSchedulerConfiguration
+from ...models.kubernetes.kueue import ResourceFlavor
+from ...models.kubernetes.requests import pod_requests
 from ...models.validation import check, read
 from ..gangs.gpu_cards import with_cards
 from ..gangs.hypernodes import with_tier_labels
+from ..gangs.kueue_flavors import untolerated_taints
 from ..gangs.translate import retranslated
 from ..manifests import snapshot_of
 from .fields import patch, set_field
@@ -52,9 +55,29 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     pods_or_profiles_changed = any(
         isinstance(item, changes.ScaleWorkload | changes.UseProfile) for item in change_set.changes
     )
-    if queues_changed or pods_or_profiles_changed:
-        return replace(changed, snapshot=retranslated(changed.snapshot))
+    if queues_changed or pods_or_profiles_changed or _affects_admission(snapshot, changed.snapshot):
+        changed = replace(changed, snapshot=retranslated(changed.snapshot))
+        rebuilt = {
+            f"PodGroup/{item.key}" for item in changed.snapshot.pod_groups if item.spec.translated_from
+        }
+        for change in change_set.changes:
+            if isinstance(change, changes.Patch) and change.target in rebuilt:
+                changed = patch(changed, change)
+        return changed
     return replace(changed, snapshot=with_cards(with_tier_labels(changed.snapshot)))
+
+
+def _affects_admission(before: Snapshot, after: Snapshot) -> bool:
+    """Whether an edit of a queued pod may change its quota charges or its eligible ResourceFlavors."""
+    flavors = [item.spec for item in before.custom_resources if isinstance(item, ResourceFlavor)]
+    queued = {pod.key: pod for pod in before.pods if pod.spec.queueing and not pod.spec.node_name}
+    return any(
+        any(untolerated_taints(flavor, old) != untolerated_taints(flavor, new) for flavor in flavors)
+        or (before.quotas and pod_requests(old) != pod_requests(new))
+        or (old.spec.scheduling_gates and old.spec.node_selector != new.spec.node_selector)
+        for new in after.pods
+        if (old := queued.get(new.key, new)) is not new
+    )
 
 
 def _groups(snapshot: Snapshot, change_set: ChangeSet) -> Snapshot | None:

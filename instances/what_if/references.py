@@ -4,32 +4,15 @@ from __future__ import annotations
 
 from dataclasses import fields, replace
 from functools import cache
-from typing import Any, Final, get_args, get_type_hints
+from typing import Any, get_args, get_type_hints
 
 from ...models.errors import KubestowError
 from ...models.kubernetes.kai import KaiQueue
 from ...models.kubernetes.kueue_queues import ClusterQueue, Cohort
 from ...models.kubernetes.meta import KubeObject
+from ...models.kubernetes.short_names import SHORT_NAMES
 from ...models.snapshot import Snapshot
 from ...models.validation import title
-
-_SHORT: Final = {
-    "deploy": "Deployment",
-    "ds": "DaemonSet",
-    "no": "Node",
-    "ns": "Namespace",
-    "pc": "PriorityClass",
-    "pdb": "PodDisruptionBudget",
-    "po": "Pod",
-    "pv": "PersistentVolume",
-    "pvc": "PersistentVolumeClaim",
-    "rc": "ReplicationController",
-    "rs": "ReplicaSet",
-    "sc": "StorageClass",
-    "sts": "StatefulSet",
-    "svc": "Service",
-}
-"""kubectl's short names (`kubectl api-resources`)."""
 
 
 @cache
@@ -48,12 +31,14 @@ def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     for queue in (ClusterQueue, Cohort, KaiQueue):
         kind = queue.model_fields["kind"].default.lower()
         kinds[kind] = kinds[f"{kind}s"] = (queue, "custom_resources")
-    return kinds | {short: kinds[kind.lower()] for short, kind in _SHORT.items() if kind.lower() in kinds}
+    return kinds | {
+        short: kinds[kind.lower()] for short, kind in SHORT_NAMES.items() if kind.lower() in kinds
+    }
 
 
 def has_kind_prefix(reference: str) -> bool:
     """Whether a reference has the form `KIND/NAME`."""
-    return "/" in reference and reference.partition("/")[0].lower() in _kinds_by_name()
+    return "/" in reference and reference.partition("/")[0].partition(".")[0].lower() in _kinds_by_name()
 
 
 def field_of(item: KubeObject) -> str:
@@ -80,7 +65,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
         If there is none, or more than one.
     """
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
-    model_and_field = _kinds_by_name().get(kind.lower())
+    model_and_field = _kinds_by_name().get(kind.partition(".")[0].lower())
     if model_and_field is None or not key.strip("/"):
         raise KubestowError(f"{reference!r} is not an object reference, such as deploy/web or pod/shop/web-0")
     model, field = model_and_field

@@ -12,6 +12,8 @@ from types import MappingProxyType
 from typing import Final
 
 MAX_SKEW: Final = "maxSkew"
+MIN_DOMAINS: Final = "minDomains"
+ROLLOUT: Final = "rollout"
 SCHEDULE_ANYWAY: Final = "scheduleAnyway"
 TOLERATION: Final = "toleration"
 NODE_SELECTOR: Final = "nodeSelector"
@@ -41,6 +43,8 @@ DEFAULT_COSTS: Final[Mapping[str, int]] = MappingProxyType(
         MATCH_LABEL_KEYS: 2,
         NODE_TAINTS_POLICY: 2,
         MAX_SKEW: 2,
+        MIN_DOMAINS: 2,
+        ROLLOUT: 2,
         MOVE: 3,
         TOLERATION: 3,
         BUDGET: 3,

@@ -13,6 +13,8 @@ ALL_PRIORITIES: Final = 2**31
 """The `evicts_below` of a pod whose queue does not restrict the priorities of its victims."""
 NO_PRIORITY: Final = -(2**31)
 """The `evicts_below` of a pod that may not preempt at all."""
+NO_FLAVOR: Final = "no Kueue ResourceFlavor matches the topology request, node selector and tolerations"
+"""The start of `held` for a pod that a change of its own spec may release."""
 
 
 class Charge(NamedTuple):

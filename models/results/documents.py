@@ -184,6 +184,7 @@ class Explanation(DocumentModel):
     message: str
     pod_group: str | None = None
     placement: str | None = None
+    root_cause: dict[str, str] | None = None  # the `kind` and `text` of a `PendingCause`
     causes: list[dict[str, Any]]
     nodes: list[ExplainedNode]
 
@@ -415,6 +416,7 @@ class WhyAnswer(DocumentModel):
     other_cores: list[WhyCore] | None = None
     all_cores: bool | None = None
     rounds_asked: int | None = None
+    root_cause: dict[str, str] | None = None
     limits: Limits | None = None
 
 

@@ -58,7 +58,8 @@ class Suggestions(PlanModel):
 
     `complete` is true if no further suggestion exists. `alike` lists other pending pods of the class. `menu`
     counts candidate steps, `trials` the sets of steps tried, and `rounds` the rounds solved. `blocking` lists
-    rules that together keep the subject pending, if there is a proof.
+    rules that together keep the subject pending, if there is a proof. If nothing helps, `cause` is the root
+    cause, as in `explain`.
     """
 
     subject: str
@@ -69,6 +70,7 @@ class Suggestions(PlanModel):
     complete: bool
     suggestions: tuple[Suggestion, ...]
     blocking: tuple[str, ...] = ()
+    cause: str = ""
     menu: int
     trials: int
     rounds: int

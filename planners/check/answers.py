@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 
 # The fields of an answer, and of its `tier`, that come without evidence.
-_UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores")
+_UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores", "rootCause")
 _UNCHECKED_OF_TIER = ("bestBound", "withBound", "proven", "certain")
 
 _REWORDED: Final = {

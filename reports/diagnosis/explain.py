@@ -15,6 +15,7 @@ from ..terminal.output import section
 from ..terminal.section import RowGroup
 from ..terminal.text import count, listed, truncate
 from ..terminal.view import EVERYTHING, View
+from .pending import root_cause_lines
 
 _MAX_CAUSES = 5
 _STYLES = {"bound": "green", "nominated": "yellow"}
@@ -27,6 +28,7 @@ def explain_report(document: Mapping[str, Any], view: View = EVERYTHING) -> Rend
     rejected = [node for node in nodes if not node["fits"]]
     return Group(
         *_headline(document, len(feasible), len(nodes)),
+        *root_cause_lines(document, document["pod"], view),
         *_feasible_nodes(feasible, view),
         *_rejected_nodes(rejected, view),
     )
@@ -53,7 +55,7 @@ def _headline(document: Mapping[str, Any], feasible_count: int, node_count: int)
     scope = f" of {document['placement']}" if "placement" in document else ""
     if feasible_count:
         lines.append(Text(f"It fits on {feasible_count} of {count(node_count, 'node')}{scope}."))
-    if document["message"]:
+    if document["message"] and not (_is_held(document) and "rootCause" in document):
         lines.append(Text(document["message"]))
     if "queueStatus" in document:
         lines.append(Text(document["queueStatus"]))
@@ -64,12 +66,19 @@ def _headline(document: Mapping[str, Any], feasible_count: int, node_count: int)
     return lines
 
 
+def _is_held(document: Mapping[str, Any]) -> bool:
+    """Whether the pod's only gate is kubestow's own, which stands for another system's rule."""
+    return "[kubestow/gang-not-ready]" in document["message"]
+
+
 def _verdict(document: Mapping[str, Any]) -> str:
     match document["result"]:
         case "bound":
             return f"goes to {document['node']}"
         case "nominated":
             return f"can go to {document['node']} after evictions{_chosen_victims(document)}"
+        case "gated" if _is_held(document):
+            return "is held back by its queue or gang scheduler"
         case "gated":
             return "is blocked by scheduling gates"
         case "untried":

@@ -4,12 +4,13 @@ This is the whole report of `kubestow explain` without a pod name, and a section
 """
 
 import shlex
-from collections.abc import Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from ...models.kubernetes.queueing import NO_FLAVOR
 from ...models.pending import PendingCause, PendingSummary
 from ..terminal.text import count, listed, truncate
 from ..terminal.view import EVERYTHING, View
@@ -21,6 +22,7 @@ _MAX_EMBEDDED_CAUSES: Final = 3
 _COMMANDS: Final = {
     "order": "compare {source}",
     "capacity": "provision {source}",
+    "quota": "suggest {source} {pod}",
     "nodes": "suggest {source} {pod}",
     "pinned": "suggest {source} {pod}",
     "size": "suggest {source} {pod}",
@@ -30,10 +32,26 @@ _COMMANDS: Final = {
 """The command to suggest for each kind of cause. Other kinds get `explain`."""
 
 
-def next_command(cause: PendingCause, source: str = "INSTANCE") -> str:
+def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bool = False) -> str:
     """Return the next command to run for a cause. `source` holds the arguments that select the input."""
     template = _COMMANDS.get(cause.kind, "explain {source} {pod}")
+    if comparing and cause.kind == "order":  # `compare` does not suggest itself
+        template = "explain {source} {pod} --why"
+    if NO_FLAVOR in cause.text:  # the pod's own tolerations or selector can change that
+        template = _COMMANDS["nodes"]
     return "kubestow " + template.format(source=source, pod=shlex.quote(cause.pods[0]))
+
+
+def root_cause_lines(document: Mapping[str, Any], pod: str, view: View) -> list[RenderableType]:
+    """Return the root cause in an answer about one pod or group, and a command that finds a remedy."""
+    if not document.get("rootCause"):
+        return []
+    cause = PendingCause(**document["rootCause"], pods=(pod,))
+    lines: list[RenderableType] = [Text.assemble("Why such pods stay pending: ", (cause.text, "yellow"))]
+    if cause.kind not in ("held", "rejected") or NO_FLAVOR in cause.text:
+        command = f"kubestow suggest {view.source} {shlex.quote(pod)}"
+        lines.append(Text(f"  next: {command}", no_wrap=True, overflow="ignore"))
+    return lines
 
 
 def pending_report(summary: PendingSummary, view: View = EVERYTHING) -> RenderableType:
@@ -91,10 +109,8 @@ def causes_section(
             Text.assemble(f"  {count(len(cause.pods), 'pod')}: ", (cause.text, "yellow")),
             Text(f"    {names}", "dim"),
         ]
-        if not (comparing and cause.kind == "order"):
-            lines.append(
-                Text(f"    next: {next_command(cause, view.source)}", no_wrap=True, overflow="ignore")
-            )
+        command = next_command(cause, view.source, comparing=comparing)
+        lines.append(Text(f"    next: {command}", no_wrap=True, overflow="ignore"))
     if hidden := len(ranked) - len(shown):
         hidden_pods = sum(len(cause.pods) for cause in ranked) - sum(len(cause.pods) for cause in shown)
         pods = count(hidden_pods, "pod")

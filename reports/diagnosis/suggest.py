@@ -26,7 +26,7 @@ _STYLES = {"placed": "green", "suggestions": "yellow"}
 _OUTCOME_LABELS: Final = {
     "suggestions": "would run after a change",
     "placed": "would run without one",
-    "nothing": "cannot be helped",
+    "nothing": "would not with any available change",
     "open": "ran out of time",
 }
 _MORE_TIME: Final = "If time ran out, raise --time-limit, or name one pod or group to give it all the time."
@@ -53,7 +53,7 @@ def suggest_report(document: SuggestDocument) -> RenderableType:
 def _headline(document: SuggestDocument) -> Text:
     outcomes: Counter[str] = Counter(answer.answer for answer in document.answers)
     counts = ", ".join(f"{outcomes[key]} {text}" for key, text in _OUTCOME_LABELS.items() if outcomes[key])
-    total = f"{len(document.answers)} pod classes and groups"
+    total = f"{len(document.answers)} kinds of pending pods"
     return Text.assemble((document.instance, "bold"), f": of {total}, {counts}")
 
 
@@ -96,6 +96,8 @@ def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[Rende
         f" (priority {answer.priority})",
     )
     lines: list[RenderableType] = [title]
+    if answer.cause:
+        lines.append(Text(f"Why such pods stay pending: {answer.cause}"))
     if answer.blocking and not answer.suggestions:
         lines.append(Text(f"Blocked by: {listed(answer.blocking, 4)}"))
     lines += _step_table(answer)
@@ -149,7 +151,10 @@ def _suggestion_details(number: int, suggestion: Suggestion) -> list[RenderableT
     if not suggestion.proven:
         parts.append("the plan is not proven optimal")
     lines: list[RenderableType] = [Text(f"\n{number}: {'; '.join(parts)}", "bold")]
-    lines += [Text(f"  {line}", no_wrap=True, overflow="ignore") for line in suggestion.kubectl]
+    lines += [
+        Text(f"  {line}", no_wrap=True, overflow="ignore")
+        for line in "\n".join(suggestion.kubectl).splitlines()
+    ]
     return lines
 
 

@@ -25,6 +25,8 @@ from ...framework.index.shortfalls import format_rounded_amount
 from ...models.kubernetes.quantity import parse_quantity
 from ..terminal.output import section
 from ..terminal.text import count, listed
+from ..terminal.view import EVERYTHING, View
+from .pending import root_cause_lines
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -38,7 +40,7 @@ _RULE_COLUMNS = ("rule", "of", "without it")
 _STYLES = {"placed": "green", "atACost": "yellow", "placeable": "green"}
 
 
-def why_report(document: Mapping[str, Any]) -> RenderableType:
+def why_report(document: Mapping[str, Any], view: View = EVERYTHING) -> RenderableType:
     """Return the report of an answer (`kubestow explain --why`)."""
     match document["answer"]:
         case "placed":
@@ -51,7 +53,9 @@ def why_report(document: Mapping[str, Any]) -> RenderableType:
                 Text("The cost to other pods was not computed.", "dim"),
             ]
         case _:
-            parts = _core_report(document)
+            summary, *details = _core_report(document)
+            subject = document["subject"].partition(" ")[2]
+            parts = [summary, *root_cause_lines(document, subject, view), *details]
     return Group(_title(document), *parts)
 
 
@@ -266,7 +270,7 @@ def _rules_summary(core: Sequence[Mapping[str, Any]]) -> str:
 def _spread_minimum_text(row: Mapping[str, Any]) -> str:
     """Give a spread constraint's smallest count and where it is; empty for other rules."""
     counts = row.get("counts")
-    if counts is None:
+    if counts is None or not counts["domains"]:
         return ""
     emptiest_domains = counts["minimumAt"]
     location = (

@@ -134,3 +134,23 @@ def test_pending_gang_is_admitted_without_being_deleted(cluster):
         before,
         [],
     )
+
+
+def test_suggested_toleration_and_quota_admit_a_suspended_job(cluster):
+    flavor = {"name": "big", "resources": [{"name": "cpu", "nominalQuota": 0}]}
+    groups = [{"coveredResources": ["cpu"], "flavors": [flavor]}]
+    specs = {
+        ("ResourceFlavor", "big"): {"nodeTaints": [{"key": "team", "effect": "NoSchedule"}]},
+        ("ClusterQueue", "research"): {"namespaceSelector": {}, "resourceGroups": groups},
+        ("LocalQueue", "training"): {"clusterQueue": "research"},
+    }
+    job = workload("train", 1000, kind="Job", extra={"suspend": True})
+    job["metadata"]["labels"] = {f"{KUEUE}/queue-name": "training"}
+    with custom_resources(cluster, *(resource(f"{KUEUE}/v1beta2", *key, spec=s) for key, s in specs.items())):
+        cluster.add(node("n1", taint="team"), job)
+        cluster.shell(
+            "\n".join(cluster.ask("suggest", "job/train")["answers"][0]["suggestions"][0]["kubectl"])
+        )
+        assert cluster.ask("suggest", "job/train")["answers"][0]["answer"] == "placed"
+        cluster.shell("""kubectl patch job train -n shop -p '{"spec":{"suspend":false}}'""")
+        cluster.await_running("train")

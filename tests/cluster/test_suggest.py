@@ -21,6 +21,7 @@ from support.control_plane.objects import (
 
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.inputs.changes import ChangeSet, Patch
+from kubestow.models.inputs.step_costs import DEFAULT_COSTS
 from kubestow.planners.diagnosis.suggest.kubectl import kubectl_lines
 
 KINDS = ("Pod", "Deployment", "StatefulSet", "Job", "DaemonSet")
@@ -56,6 +57,7 @@ POD_FIELDS_BY_STEP = {
     "podAffinity": affinity("podAffinity", "absent"),
     "podAntiAffinity": affinity("podAntiAffinity", "absent", "filler"),
     "maxSkew": {"topologySpreadConstraints": [SPREAD]},
+    "minDomains": {"topologySpreadConstraints": [SPREAD]},
     "scheduleAnyway": {"topologySpreadConstraints": [SPREAD]},
     "request": {"cpu": 3000, **affinity("podAntiAffinity", "absent")},
     "priority": {"cpu": 3000},
@@ -79,15 +81,15 @@ KINDS_BY_STEP = {
 
 def script_suggesting_only(cluster, step, *flags):
     """Return the kubectl commands that `suggest` proposes for the web pod if `step` is the only option."""
-    cluster.await_unschedulable("web")
-    costs = {
-        other: "never" for other in (*POD_FIELDS_BY_STEP, "deallocate", "budget", "addNode") if other != step
-    }
+    poll_until(lambda: any("Unschedulable" in str(pod["status"]) for pod in cluster.pods("web")))
+    costs = {other: "never" for other in DEFAULT_COSTS if other != step}
     file = cluster.save({"kind": "StepCosts", "costs": costs}, "costs.json")
     [answer] = cluster.ask("suggest", "--all-pending", "--others-may-wait", "--costs", file, *flags)[
         "answers"
     ]
-    return "\n".join(answer["suggestions"][0]["kubectl"])
+    script = "\n".join(answer["suggestions"][0]["kubectl"])
+    assert all(line.count("kubectl ") <= 2 and len(line) < 350 for line in script.splitlines())
+    return script
 
 
 @pytest.mark.parametrize(
@@ -157,3 +159,28 @@ def test_job_without_retries_survives_the_suggested_move(cluster):
     cluster.shell(script_suggesting_only(cluster, "move"))
     cluster.await_running("web")
     poll_until(lambda: cluster.nodes_of("train") == ["n2"])
+
+
+@pytest.mark.parametrize(
+    "kind, step", [("Deployment", "rollout"), ("DaemonSet", "rollout"), ("Deployment", "matchLabelKeys")]
+)
+def test_stuck_rollout_completes_after_suggested_commands(cluster, kind, step):
+    surge = {"updateStrategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    spread = [SPREAD | {"labelSelector": selector("web"), "matchLabelKeys": []}]
+    fields = {"cpu": 3000} if step == "rollout" else {"cpu": 100, "topologySpreadConstraints": spread}
+    cluster.add(
+        node("n1"), workload("web", kind=kind, extra=surge if kind == "DaemonSet" else None, **fields)
+    )
+    cluster.await_running("web")
+    cluster.shell(f"kubectl set image {kind}/web -n shop main=example.com/app:2")
+    cluster.shell(script_suggesting_only(cluster, step))
+    cluster.shell(f"kubectl rollout status {kind}/web -n shop --timeout=60s")
+    cluster.await_running("web")
+
+
+def test_pod_runs_once_its_spread_honours_taints(cluster):
+    cluster.add(node("n1"), node("n2", zone="b", taint="team"))
+    cluster.run(in_team(bare_pod("filler", 100, nodeName="n1")))
+    cluster.add(in_team(workload("web", 100, topologySpreadConstraints=[SPREAD | {"minDomains": 1}])))
+    cluster.shell(script_suggesting_only(cluster, "nodeTaintsPolicy"))
+    cluster.await_running("web")

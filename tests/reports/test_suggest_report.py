@@ -104,7 +104,7 @@ def test_conclusion_claims_only_what_is_proven():
 def test_many_answers_are_counted_and_get_row_each():
     lines = render((SUGGESTION,), copies=200).splitlines()
     assert len(lines) <= LINES
-    assert lines[0] == "test: of 200 pod classes and groups, 200 would run after a change"
+    assert lines[0] == "test: of 200 kinds of pending pods, 200 would run after a change"
     assert lines[5].split() == ["Pod", "shop/web", "2", "uncordon", "it", "(Node", "n)"]
 
 

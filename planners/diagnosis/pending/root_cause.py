@@ -1,4 +1,4 @@
-"""Find the root cause of one unscheduled pod.
+"""Find the root cause of one unscheduled pod, for `explain` in all its modes and for plans.
 
 kube-scheduler's message counts each node under the first filter that rejects it, which mixes the real cause
 with nodes that were never candidates. Here the filters narrow the set of nodes in a fixed order: permanent
@@ -22,13 +22,16 @@ from ....framework.rules.groups import group_of
 from ....framework.runs.quota_causes import quota_causes
 from ....framework.volumes.pod_volumes import uses_of
 from ....framework.volumes.storage import storage_of
+from ....models.kubernetes.queueing import UNQUEUED
 from ..volume_locations import is_in_location, location_of
+from .missing import missing_claim_template, missing_topology_label, unbound_claims, unmatched_device_request
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
+    from ....framework.index.shortfalls import Shortfall
     from ....framework.plugins.base import FilterPlugin
     from ....framework.plugins.node_resources_fit import ResourceRequests
     from ....framework.state.state import State
@@ -40,11 +43,16 @@ if TYPE_CHECKING:
 class RootCause(NamedTuple):
     """The kind and description of a cause.
 
-    The text omits everything that differs between the replicas of a workload, so that they share one cause.
+    Only the part `name` of the text may differ between the replicas of a workload, which share one cause.
     """
 
     kind: CauseKind
     text: str
+    name: str = ""
+
+    def document(self) -> dict[str, str]:
+        """Return it as a JSON value."""
+        return {"kind": self.kind, "text": self.text}
 
 
 # Filters whose verdict does not depend on other pods, in the order in which they are applied.
@@ -59,23 +67,23 @@ _PERMANENT: Final = (
 )
 _ORDER: Final = (*_PERMANENT, names.NODE_RESOURCES_FIT)
 
-# How a cause names each filter that depends on other pods.
+# How a cause names each filter that depends on other pods; `{}` is the subject of its first shortfall.
 _CONSTRAINTS: Final = {
-    names.POD_TOPOLOGY_SPREAD: "topology spread",
-    names.INTER_POD_AFFINITY: "pod affinity or anti-affinity",
-    names.NODE_PORTS: "a host port in use",
-    names.NODE_VOLUME_LIMITS: "the limit on attached volumes",
-    names.VOLUME_RESTRICTIONS: "a volume in use by another pod",
+    names.POD_TOPOLOGY_SPREAD: "topology spread over {}",
+    names.INTER_POD_AFFINITY: "pod anti-affinity over {}",
+    names.NODE_PORTS: "{}, which is in use,",
+    names.NODE_VOLUME_LIMITS: "the limit on attached volumes of {}",
+    names.VOLUME_RESTRICTIONS: "a volume in use by another pod ({})",
     names.QUEUE_QUOTA: "their queue's quota",
 }
-_QUOTED_NAME: Final = re.compile(r' "[^"]*"')
+_QUOTED_NAME: Final = re.compile(r'"[^"]*"')
 _REQUIRED_NODE_NAME: Final = re.compile(r"(?:kubernetes\.io/hostname|metadata\.name)(?:=| in )")
 
 
 def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
     """Return why pod i is unscheduled in the final state of a round."""
-    if hold_reason := _hold_reason(cluster, i):
-        return RootCause("held", hold_reason)
+    if held := _held(cluster, i):
+        return held
     if i in state.nominated:
         return RootCause("terminating", "waiting for terminating pods on their nominated node")
     if not cluster.n_nodes:
@@ -84,7 +92,10 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
     cycle = framework.pre_filter(state, i)
     rejection = cycle.rejected or framework.binding_error(state, i)
     if rejection is not None and rejection.plugin != names.QUEUE_QUOTA:
-        return RootCause("rejected", _QUOTED_NAME.sub("", rejection.message))
+        return _rejected(cluster, i, rejection.message)
+    active = {plugin.name for plugin, _ in cycle.active_filters}
+    if names.DYNAMIC_RESOURCES in active and (request := unmatched_device_request(cluster, i)):
+        return RootCause("rejected", request)
     if exceeded := quota_causes(cluster, state, i):
         return RootCause("quota", f"over quota: {exceeded[0].what}")
     if rejection is not None:
@@ -96,6 +107,8 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
         return RootCause("nodes", "the node that they name does not exist")
     # Apply the filters one after another. The cause is the filter that removes the last node.
     for plugin, data in sorted(cycle.active_filters, key=lambda entry: _rank(entry[0])):
+        if plugin.name not in _PERMANENT and (label := missing_topology_label(cluster, i, active, nodes)):
+            return RootCause("nodes", label)
         passing = nodes & (plugin.filter_passed(data, state, i, nodes) == 0)
         if not passing.any():
             return _cause_of(plugin, data, state, i, nodes)
@@ -113,17 +126,27 @@ def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
     return is_expensive, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
-def _hold_reason(cluster: Cluster, i: int) -> str:
-    """Return why the scheduler does not try a pod; empty if it does."""
+def _held(cluster: Cluster, i: int) -> RootCause | None:
+    """Return why the scheduler does not try a pod; None if it does."""
     info = cluster.pods[i]
     if gates := info.pod.spec.scheduling_gates:
-        return "held by scheduling gate " + ", ".join(gate.name for gate in gates)
+        by_gate = "held by scheduling gate " + ", ".join(gate.name for gate in gates)
+        return RootCause("held", (info.pod.spec.queueing or UNQUEUED).held or by_gate)
     if info.scheduler not in cluster.profiles:
-        return f"no scheduler profile matches schedulerName {info.scheduler}"
+        return RootCause("held", f"no scheduler profile matches schedulerName {info.scheduler}")
     group = group_of(cluster, i)
     if group is not None and not group.enqueued:
-        return "their pod group is incomplete or not admitted, so they are not tried"
-    return ""
+        return RootCause("held", f"pod group {group.key} is not tried: {group.waiting_reason}", group.key)
+    return None
+
+
+def _rejected(cluster: Cluster, i: int, message: str) -> RootCause:
+    """Describe a rejection before any node is tried, with the object that its message may omit."""
+    if "ResourceClaim not created" in message and (template := missing_claim_template(cluster, i)):
+        return RootCause("rejected", f"ResourceClaimTemplate {template} does not exist", template)
+    if "unbound immediate" in message and (claims := unbound_claims(cluster, i)):
+        return RootCause("rejected", f"{message}: {claims[0]} ({claims[1]})", claims[0])
+    return RootCause("rejected", message, next(iter(_QUOTED_NAME.findall(message)), ""))
 
 
 def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bools) -> RootCause:
@@ -133,27 +156,47 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return _shortage(data, state, i, nodes)
     if plugin.name == names.DYNAMIC_RESOURCES:
         return RootCause("capacity", f"no free devices for their claims on {_eligible(cluster, i)}")
+    node_state = plugin.fork(data, state, i, int(nodes.argmax()))
+    verdict = plugin.check(node_state)
+    shortfalls = plugin.shortfalls(node_state, verdict, state, i) if verdict else ()
     if plugin.name not in _PERMANENT:
-        rule = _CONSTRAINTS.get(plugin.name, f"the filter {plugin.name}")
+        rule = _rule(plugin.name, shortfalls)
         return RootCause("constraint", f"{rule} excludes every eligible node with free capacity")
     if plugin.name == names.NODE_UNSCHEDULABLE:
         return RootCause("nodes", f"all {_eligible(cluster, i)} are cordoned")
     is_volume_filter = plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING)
     if is_volume_filter and (locations := _empty_locations(cluster, i)):
         if _is_node(locations[0]):
-            return RootCause("nodes", "their local volumes are on nodes that do not exist")
+            text = f"their local volumes are on nodes that do not exist: {locations[0]}"
+            return RootCause("nodes", text, locations[0])
         return RootCause("nodes", f"their volumes are in {locations[0]}, which has no nodes")
-    node_state = plugin.fork(data, state, i, int(nodes.argmax()))
-    verdict = plugin.check(node_state)
     if plugin.name == names.TAINT_TOLERATION:
-        taints = plugin.shortfalls(node_state, verdict, state, i)[0].facts["taint"]
+        taints = shortfalls[0].facts["taint"]
         return RootCause("nodes", f"taints such as {taints} exclude all {_eligible(cluster, i)}")
     if plugin.name == names.NODE_AFFINITY:
         scope = (
             "no node" if nodes.all() or not _locations(cluster, i) else "no node that reaches their volumes"
         )
         return RootCause("nodes", f"{scope} matches {_selector(cluster, i) or 'their node affinity'}")
-    return RootCause("nodes", ", ".join(plugin.reasons(node_state, verdict)))
+    message = ", ".join(plugin.reasons(node_state, verdict))
+    if is_volume_filter and (claims := unbound_claims(cluster, i)):
+        return RootCause("nodes", f"{message}: {claims[0]} ({claims[1]})", claims[0])
+    objects = ", ".join(item.what for item in shortfalls)
+    return RootCause("nodes", f"{message}: {objects}" if objects else message, objects)
+
+
+def _rule(plugin: str, shortfalls: Sequence[Shortfall]) -> str:
+    """Name the rule by which a filter rejects a node."""
+    if plugin not in _CONSTRAINTS or not shortfalls:
+        return f"the filter {plugin}"
+    subject, facts = shortfalls[0].what, shortfalls[0].facts
+    if "selector" in facts:
+        return f"pod affinity to pods {facts['selector']} over {subject}"
+    if "minDomains" in facts:
+        subject += f" (minDomains {facts['minDomains']}, but {facts['domains']} eligible)"
+    if plugin == names.NODE_VOLUME_LIMITS and "limit" not in facts:
+        return f"the missing CSI driver {subject}"
+    return _CONSTRAINTS[plugin].format(subject)
 
 
 def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:

@@ -47,6 +47,7 @@ _RELAXED: Final = {
     step_costs.REQUEST: ("request", "quota"),
     step_costs.POD_AFFINITY: (),
     step_costs.MAX_SKEW: (),
+    step_costs.MIN_DOMAINS: (),
     step_costs.SCHEDULE_ANYWAY: (),
     step_costs.MATCH_LABEL_KEYS: (),
     step_costs.NODE_TAINTS_POLICY: (),
@@ -95,6 +96,8 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
     core_kinds = {reason.kind for reason in core if not _is_permanent(reason)}
 
     def affects(step: Step) -> bool:
+        if step.via_controller:
+            return True
         if step.kind in _RELAXED:
             return any(kind in core_kinds for kind in _RELAXED[step.kind])
         if _adds_node_from_group(step):  # such a node may differ from all existing ones in any way

@@ -152,7 +152,11 @@ def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tupl
         for n, node in enumerate(cluster.nodes)
         if not (allowed[n] or node.spec.unschedulable)
     }
-    own_steps = [step for step in menu.steps if step.subject_only and step.kind not in _GROUP_KINDS]
+    own_steps = [
+        step
+        for step in menu.steps
+        if step.subject_only and not step.via_controller and step.kind not in _GROUP_KINDS
+    ]
     others = [
         (step,)
         for step in menu.steps

@@ -5,11 +5,14 @@ The *subject* is the pending pod or group in question. `Step` explains the field
 
 from __future__ import annotations
 
+import re
 from bisect import bisect_left, bisect_right
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
+from ....framework.rules.groups import groups
 from ....models.inputs import step_costs
+from ....models.kubernetes.kueue import KueueTopology
 from ....models.kubernetes.scheduling import SchedulingConstraints
 from ..why.reasons.base import on_specs
 from ..why.reasons.queue import on_group
@@ -23,6 +26,9 @@ if TYPE_CHECKING:
     from ....models.kubernetes.scheduling import GroupSpec
     from ....models.snapshot import Snapshot
     from .step import StepInputs
+
+_LOCATION: Final = re.compile(r"topology|(zone|region|block|rack|row|spine|leaf|datacenter|clique)(-?id)?$")
+"""Matches the node labels that name a location. kubestow cannot tell what other labels mean."""
 
 
 def group_steps(inputs: StepInputs) -> Iterator[Step]:
@@ -115,8 +121,13 @@ def _next_wider_key(inputs: StepInputs, key: str) -> str | None:
         node.metadata.labels for node in inputs.snapshot.nodes if node.metadata.labels.get(key) is not None
     ]
     narrow = {each[key] for each in labels}
+    topologies = (item for item in inputs.snapshot.custom_resources if isinstance(item, KueueTopology))
+    levels = {level.node_label for item in topologies for level in item.spec.levels}
+    levels.update(level for group in groups(inputs.subject.cluster) for level in group.topology_keys)
     wider_keys: list[tuple[int, str]] = []
     for other in sorted({name for each in labels for name in each} - {key}):
+        if other not in levels and not _LOCATION.search(other):
+            continue
         pairs = {(each[key], each.get(other)) for each in labels}
         wide = {value for _, value in pairs}
         # Every node has the other label, each narrow domain lies in one wide domain, and some are merged.

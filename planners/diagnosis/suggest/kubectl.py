@@ -1,4 +1,4 @@
-"""Translate a suggestion's changes into kubectl commands, one shell line each.
+"""Translate a suggestion's changes into kubectl commands, with at most two calls in each.
 
 A pod's spec is mostly immutable, so the template of its workload is patched instead. Pods without a
 controller, and Jobs, whose template is also immutable, are replaced, but only after a server-side dry run has
@@ -13,11 +13,13 @@ from __future__ import annotations
 
 import json
 import re
+from hashlib import sha256
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod, Patch
-from ....models.kubernetes.controllers import Deployment
+from ....models.kubernetes.annotations import NEEDS_ADMISSION
+from ....models.kubernetes.controllers import Deployment, Job
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from .change_sets import difference
 from .templates import owner_of, patch_for_template, without_derived_terms
@@ -33,6 +35,8 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
 
 _CONTAINERS: Final = ("containers", "initContainers")
+_MAX_INLINE: Final = 160  # a longer patch goes into a file
+_LINE_WIDTH: Final = 100
 _NO_PROMPT: Final = "--interactive=false"  # a kuberc can ask for one, which would skip the deletion
 _JOB_LABELS: Final = dict.fromkeys(
     prefix + name for prefix in ("", "batch.kubernetes.io/") for name in ("controller-uid", "job-name")
@@ -106,32 +110,66 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
     elif kind == "PodDisruptionBudget":
         budget = next(item for item in snapshot.pod_disruption_budgets if item.key == key)
         allowed = merge["status"]["disruptionsAllowed"]
-        patch = _merge(_budget_spec(budget, allowed))
-        yield f"kubectl patch poddisruptionbudget {_name_arguments(target)} {patch}"
-    elif kind in ("ClusterQueue", "Queue"):
+        yield from _patch(f"poddisruptionbudget {_name_arguments(target)}", _budget_spec(budget, allowed))
+    elif kind in ("ClusterQueue", "Cohort", "Queue"):
         queue = next(item for item in snapshot.custom_resources if (item.kind, item.key) == (kind, key))
         group, _, version = queue.api_version.partition("/")
-        yield f"kubectl patch {kind.lower()}s.{_name(version)}.{group} {_name(key)} {_merge(merge)}"
-    elif system := _translated_from(snapshot, kind, key):
-        yield f"# change the job behind the {system} gang {_escape(key)}, as in: {_json(merge)}"
+        yield from _patch(f"{kind.lower()}s.{_name(version)}.{group} {_name(key)}", merge)
+    elif kind in ("PodGroup", "CompositePodGroup", "Workload"):
+        yield from _group_lines(snapshot, kind, key, merge)
     elif kind == "ResourceClaim":
-        yield f"kubectl patch resourceclaim {_name_arguments(target)} --subresource=status {_merge(merge)}"
+        yield from _patch(f"resourceclaim {_name_arguments(target)} --subresource=status", merge)
     else:
-        yield f"kubectl patch {kind.lower()} {_name_arguments(target)} {_merge(merge)}"
+        yield from _patch(f"{kind.lower()} {_name_arguments(target)}", merge)
 
 
-def _translated_from(snapshot: Snapshot, kind: str, key: str) -> str | None:
-    """Return the batch system whose gang was translated into this pod group, or None.
+def _group_lines(snapshot: Snapshot, kind: str, key: str, merge: Mapping[str, Any]) -> Iterator[str]:
+    """Patch a group's minCount, its only mutable field after v1alpha2; describe any other change.
 
-    Such a group does not exist in the cluster, so it cannot be patched.
+    `kubectl replace --force` would hang, because a finalizer keeps a PodGroup while it has pods.
     """
     groups: tuple[PodGroup | CompositePodGroup, ...] = (*snapshot.pod_groups, *snapshot.composite_pod_groups)
-    return next((item.spec.translated_from for item in groups if (item.kind, item.key) == (kind, key)), None)
+    group = next((item for item in groups if (item.kind, item.key) == (kind, key)), None)
+    is_mutable = group and kind == "PodGroup" and not group.api_version.endswith("v1alpha2")
+    if group and (system := group.spec.translated_from):
+        yield from _with_patch(f"# change the job behind the {system} gang {_escape(key)}, as in:", merge)
+    elif is_mutable and merge["spec"].keys() == {"schedulingPolicy"}:
+        yield from _patch(f"podgroups.scheduling.k8s.io {_name_arguments(f'{kind}/{key}')}", merge)
+    else:
+        text = f"# {kind} {_escape(key)} is immutable: delete it and its pods, and create them again with:"
+        yield from _with_patch(text, merge)
 
 
-def _merge(patch: Mapping[str, Any]) -> str:
-    """Return the kubectl arguments for a merge patch."""
-    return f"--type=merge -p {_json(patch)}"
+def _patch(target: str, patch: Any, patch_type: str = "merge") -> list[str]:
+    return _with_patch(f"kubectl patch {target} --type={patch_type}", patch, "-p ", "--patch-file ")
+
+
+def _with_patch(start: str, patch: Any, inline_flag: str = "", file_flag: str = "") -> list[str]:
+    """Return a line that ends in a patch. A long patch is first written to a file."""
+    if len(text := _json(patch)) <= _MAX_INLINE:
+        return [f"{start} {inline_flag}{text}"]
+    file = f"patch-{_digest(text)}.json"
+    return [f"printf %s {quote(_wrapped(_tidy(patch)))} > {file}", f"{start} {file_flag}{file}"]
+
+
+def _digest(text: str) -> str:
+    """Return a suffix that keeps the files of different commands apart."""
+    return sha256(text.encode()).hexdigest()[:6]
+
+
+def _wrapped(value: Any, indent: str = "") -> str:
+    """Format JSON, with a line for each item of a value that is too long for one line."""
+    text, inner = json.dumps(value), indent + "  "
+    if len(indent + text) <= _LINE_WIDTH or not isinstance(value, dict | list):
+        return text
+    items = (
+        [(f"{json.dumps(k)}: ", v) for k, v in value.items()]
+        if isinstance(value, dict)
+        else [("", v) for v in value]
+    )
+    if len(items) == 1:
+        return f"{text[0]}{items[0][0]}{_wrapped(items[0][1], indent)}{text[-1]}"
+    return text[0] + ",".join(f"\n{inner}{key}{_wrapped(item, inner)}" for key, item in items) + text[-1]
 
 
 def _json(value: Any) -> str:
@@ -158,7 +196,7 @@ def _without_empty(item: Any) -> Any:
     result = {}
     for key, value in item.items():
         selects_everything = key.endswith("Selector") and value == {}  # unlike an absent selector
-        if value in ("", [], {}) and not selects_everything:
+        if (value in ("", [], {}) and not selects_everything) or (key, value) == ("mode", "Required"):
             continue
         if key == "matchLabels":  # "" is a valid label value
             result[key] = value
@@ -208,23 +246,24 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         owner is not None and BUILT_IN_KINDS[owner.workload.kind].template_edit != "rejected"
     )
     only_adds_tolerations = patch.keys() == {"tolerations"} and not requests
-    if only_adds_tolerations and not has_mutable_template:  # the API allows this on an existing pod
+    is_queued = controller and NEEDS_ADMISSION in pod.metadata.annotations  # the pod may not exist yet
+    if only_adds_tolerations and not has_mutable_template and not is_queued:  # the API allows this on a pod
         if controller:
             yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
-        yield _toleration_command(pod, stored_spec["tolerations"], patch["tolerations"])
+        yield from _toleration_lines(pod, stored_spec["tolerations"], patch["tolerations"])
     elif owner:
         # The template lacks what admission added to the pod, so its lists get only the items that change.
         template_spec = owner.spec.to_manifest()
         template_patch = patch_for_template(patch, without_derived_terms(stored_spec), template_spec)
         yield from _workload_lines(owner.workload, pod, template_patch, requests)
     elif controller:
-        edits = " ".join([_json({"spec": patch}), *requests] if patch else requests)
         workload = _escape(f"{controller.kind}/{controller.name}")
-        yield f"# change the pod template of {workload}, which is not in the input: {edits}"
+        comment = " ".join([f"# change the pod template of {workload}:", *requests])
+        yield from _with_patch(comment, {"spec": patch}) if patch else [comment]
     else:
         removal_of_derived_terms = difference(stored_spec, without_derived_terms(stored_spec))
         patches = [{"spec": each} for each in (removal_of_derived_terms, patch) if each]
-        yield _replacement(pod, patches, requests)
+        yield from _replacement(pod, patches, requests)
 
 
 def _object(item: KubeObject) -> str:
@@ -232,12 +271,12 @@ def _object(item: KubeObject) -> str:
     return f"{item.kind.lower()} {_name(item.name)} -n {_name(item.namespace)}"
 
 
-def _toleration_command(pod: Pod, before: list[Any], after: list[Any]) -> str:
+def _toleration_lines(pod: Pod, before: list[Any], after: list[Any]) -> list[str]:
     """Add tolerations in place. Existing ones must stay exactly as stored, so they are not rewritten."""
     if not before:
-        return f"kubectl patch {_object(pod)} {_merge({'spec': {'tolerations': after}})}"
+        return _patch(_object(pod), {"spec": {"tolerations": after}})
     added = [{"op": "add", "path": "/spec/tolerations/-", "value": t} for t in after if t not in before]
-    return f"kubectl patch {_object(pod)} --type=json -p {_json(added)}"
+    return _patch(_object(pod), added, "json")
 
 
 def _workload_lines(
@@ -251,13 +290,21 @@ def _workload_lines(
     target = _object(workload)
     if parent := workload.metadata.controller:
         yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages {workload.name}"
+    commands = _patch(target, {"spec": {"template": {"spec": patch}}}) if patch else []
+    if (
+        isinstance(workload, Job)
+        and workload.spec.suspend
+        and patch.keys() == {"tolerations"}
+        and not requests
+    ):
+        yield from commands  # the API allows this until a Job starts
+        return
     if BUILT_IN_KINDS[workload.kind].template_edit == "rejected":
         template = {"metadata": {"labels": _JOB_LABELS}, "spec": patch}
         spec = {"selector": None, "manualSelector": None, "template": template}
         yield f"# the template of a Job is immutable: this restarts {workload.name} from the beginning"
-        yield _replacement(workload, [{"metadata": {"labels": _JOB_LABELS}, "spec": spec}], requests)
+        yield from _replacement(workload, [{"metadata": {"labels": _JOB_LABELS}, "spec": spec}], requests)
         return
-    commands = [f"kubectl patch {target} {_merge({'spec': {'template': {'spec': patch}}})}"] if patch else []
     commands += [f"kubectl set resources {target} {request}" for request in requests]
     if not isinstance(workload, Deployment):
         # A ReplicaSet, ReplicationController, StatefulSet or DaemonSet may keep the old pending pod. Wait
@@ -266,7 +313,7 @@ def _workload_lines(
         delete = f"kubectl delete pod -n {pod.namespace} --field-selector {selector} --ignore-not-found"
         generation = f"$(kubectl get {target} -o jsonpath={{.metadata.generation}})"
         commands.append(f'kubectl wait {target} "--for=jsonpath={{.status.observedGeneration}}={generation}"')
-        yield " && ".join((*commands, f"{delete} --wait=false {_NO_PROMPT}"))
+        yield from (*commands, f"{delete} --wait=false {_NO_PROMPT}")
         return
     if workload.spec.replicas > 1 and workload.spec.strategy.type == "RollingUpdate":
         yield f"# this rolls all pods of {workload.name}, which needs spare capacity or maxUnavailable"
@@ -275,21 +322,29 @@ def _workload_lines(
         yield f"kubectl rollout resume {target}"
 
 
-def _replacement(item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]) -> str:
-    """Return a shell line that replaces an object with a changed copy.
+def _replacement(
+    item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]
+) -> Iterator[str]:
+    """Yield the commands that replace an object with a changed copy.
 
     The copy gets the merge `patches`, and then `kubectl set resources` with each of `requests`. It replaces
     the object only if the server first accepts it in a dry run under another name.
     """
-    edits = [f"kubectl get {_object(item)}"]
-    edits += [f"kubectl patch --local -f - {_merge(patch)}" for patch in patches]
-    edits += [f"kubectl set resources --local -f - {request}" for request in requests]
-    rename = f"kubectl patch --local -f - {_merge({'metadata': {'name': 'kubestow-dry-run'}})} -o json"
-    return (
-        f"new=$({' | '.join(f'{edit} -o json' for edit in edits)})"
-        f' && printf %s "$new" | {rename} | kubectl create --dry-run=server -f -'
-        ' && printf %s "$new" | kubectl replace --force -f -'
-    )
+    stem = f"{_name(item.name)[:40]}-{_digest(repr((item.key, patches, requests)))}"
+    edits = [_patch("--local -f -", patch) for patch in patches]
+    edits += [[f"kubectl set resources --local -f - {request}"] for request in requests]
+    edits.append(_patch("--local -f -", {"metadata": {"name": "kubestow-dry-run"}}))
+    # Each edit reads the file of the one before. If one fails, the later files are empty and are refused.
+    files = [*(f"{stem}-{k}.json" for k in range(1, len(edits))), f"{stem}-dry-run.json"]
+    for k, (*writing, edit) in enumerate(edits):
+        yield from writing
+        command = (
+            edit.replace("-f -", f"-f {files[k - 1]}", 1)
+            if k
+            else f"kubectl get {_object(item)} -o json | {edit}"
+        )
+        yield f"{command} -o json > {files[k]}"
+    yield f"kubectl create --dry-run=server -f {files[-1]} && kubectl replace --force -f {files[-2]}"
 
 
 def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:

@@ -12,10 +12,13 @@ from typing import TYPE_CHECKING, Any, Final
 from ....framework.index.taints import HARD_EFFECTS, tolerates
 from ....framework.rules.spread import hard_constraints
 from ....models.inputs import step_costs
+from ....models.kubernetes.queueing import NO_FLAVOR, UNQUEUED
 from ....models.lifecycle.daemons import is_daemon
 from ..why.reasons import reasons_of
 from ..why.reasons.base import on_specs
+from ..why.spread_counts import spread_counts
 from .step import Step
+from .workload_steps import flavor_steps
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -28,6 +31,11 @@ if TYPE_CHECKING:
 
 _REVISION_LABEL: Final = "pod-template-hash"
 """The label that distinguishes the pods of a Deployment's revisions."""
+_DEPARTURE_TAINTS: Final = (
+    *("node.kubernetes.io/unreachable", "node.kubernetes.io/out-of-service"),
+    *("ToBeDeletedByClusterAutoscaler", "karpenter.sh/disrupted"),
+)
+"""Taints of nodes that are down or being removed, on which a pod would not run."""
 _STEP_KIND_BY_REASON: Final = {
     "taint": step_costs.TOLERATION,
     "nodeSelector": step_costs.NODE_SELECTOR,
@@ -42,13 +50,13 @@ _STEP_KIND_BY_REASON: Final = {
 def pod_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps that change the subject's own spec. A rule that its pods share gives one step."""
     subject = inputs.subject
+    for_flavors = {step.text: step for step in flavor_steps(inputs)}
+    yield from for_flavors.values()
     for info in subject.representatives:  # one pod of each class
-        yield from _max_skew_steps(inputs, info)
+        yield from _spread_steps(inputs, info)
     for reason in reasons_of(subject):
         for rule in reason.merged_rules or (reason,):
-            yield from _lifting_steps(inputs, rule)
-    for info in subject.representatives:
-        yield from _narrower_count_steps(inputs, info)
+            yield from (step for step in _lifting_steps(inputs, rule) if step.text not in for_flavors)
 
 
 def changes_spread_counts(
@@ -88,6 +96,15 @@ def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
         may_harm = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
     elif reason.kind in ("nodeSelector", "nodeAffinity"):
         may_harm = changes_spread_counts(inputs, pods_with_profile(inputs), _honours_affinity)
+    elif reason.kind == "topologySpread":  # nodes without its key now count in the other constraints
+        may_harm = any(
+            len(hard_constraints(inputs.subject.cluster, i)) > 1 for i in pods_with_profile(inputs)
+        )
+    elif reason.kind == "podAffinity":  # if more pods match, it may no longer be the first of its kind
+        may_harm = any(len(info.terms.required_affinity) > 1 for info in inputs.subject.infos)
+    requeues = reason.kind == "nodeSelector" and any(
+        (info.pod.spec.queueing or UNQUEUED).held.startswith(NO_FLAVOR) for info in inputs.subject.infos
+    )
     yield Step(
         kind=step_kind,
         object=changed_object,
@@ -96,6 +113,7 @@ def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
         series=f"{step_kind} {reason.object} {reason.field} {reason.text}",
         subject_only=True,
         lift=reason.lift,
+        via_controller=requeues,
         may_harm=may_harm,
         may_harm_subject=may_harm,
     )
@@ -109,10 +127,8 @@ def _may_be_removed(inputs: StepInputs, reason: Reason) -> bool:
     if reason.kind in ("nodeSelector", "nodeAffinity"):
         return not _selects_flavor(inputs, reason)
     if reason.kind == "topologySpread":
-        if "constraint" not in reason.facts:
-            return False  # the scheduler's default, not the pod's
-        return all(_may_be_soft(info, reason.facts["constraint"]) for info in representatives)
-    return True
+        return "constraint" in reason.facts  # otherwise it is the scheduler's default, not the pod's
+    return reason.kind != "taint" or reason.facts["key"] not in _DEPARTURE_TAINTS
 
 
 def _removal_text(reason: Reason) -> str:
@@ -141,16 +157,6 @@ def _selects_flavor(inputs: StepInputs, reason: Reason) -> bool:
     return bool(flavor_keys) and (is_whole_affinity or reason.facts["key"] in flavor_keys)
 
 
-def _may_be_soft(info: PodInfo, index: int) -> bool:
-    """Whether a pod's spread constraint at `index` may become soft (ScheduleAnyway).
-
-    The API allows only one soft constraint for each topology key.
-    """
-    constraints = info.pod.spec.topology_spread_constraints
-    key = constraints[index].topology_key if index < len(constraints) else ""
-    return not any(item.topology_key == key and not item.is_hard for item in constraints)
-
-
 def pods_with_profile(inputs: StepInputs) -> list[int]:
     """Return the subject's pods that have a scheduler profile; the rules of the others are unknown."""
     profiles = inputs.subject.cluster.profiles
@@ -160,69 +166,53 @@ def pods_with_profile(inputs: StepInputs) -> list[int]:
 # -- topology spread --
 
 
-def _max_skew_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
-    """Yield a series of steps for each hard spread constraint: maxSkew + 1, + 2, ..., at a growing cost."""
-    cost = inputs.costs.of(step_costs.MAX_SKEW)
-    constraints = info.pod.spec.topology_spread_constraints
-    if cost is None or info.scheduler not in inputs.subject.cluster.profiles or not constraints:
+def _spread_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
+    """Yield the steps that change a spread constraint but keep it hard."""
+    cluster, constraints = inputs.subject.cluster, info.pod.spec.topology_spread_constraints
+    if info.scheduler not in cluster.profiles or not constraints:
         return
-    max_increase = inputs.costs.max_skew
-    for parsed in hard_constraints(inputs.subject.cluster, info.index):
-        constraint = constraints[parsed.index]  # as written in the spec
-        pod_keys = inputs.subject.keys_of_class(info)
-        pod_names = inputs.class_name(info)
-        for increase in range(1, max_increase + 1):
-            max_skew = constraint.max_skew + increase
-            yield Step(
-                kind=step_costs.MAX_SKEW,
-                object=pod_names,
-                text=f"maxSkew {max_skew} instead of {constraint.max_skew} over {constraint.topology_key}",
-                cost=cost * increase,
-                series=f"{step_costs.MAX_SKEW} {info.key} {parsed.index}",
-                level=increase,
-                subject_only=True,
-                lift=on_specs(pod_keys, partial(_with_fields, parsed.index, {"max_skew": max_skew})),
-            )
-
-
-def _narrower_count_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
-    """Yield the steps that keep a spread constraint hard, but narrow what it counts.
-
-    One counts only the pods of this Deployment revision. The other counts only the nodes whose taints the pod
-    tolerates.
-    """
-    cluster, spec = inputs.subject.cluster, info.pod.spec
-    if info.scheduler not in cluster.profiles or not spec.topology_spread_constraints:
-        return
-    has_revision = _REVISION_LABEL in info.labels
-    taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
-    has_untolerated_taint = not all(
-        any(tolerates(t, taint, cluster.gates) for t in spec.tolerations) for taint in taints
-    )
     for parsed in hard_constraints(cluster, info.index):
-        constraint = spec.topology_spread_constraints[parsed.index]
-        options = []  # the kind, text and changed fields of each step
-        if has_revision and constraint.label_selector and not _mentions_revision(constraint):
-            keys: dict[str, Any] = {"match_label_keys": (*constraint.match_label_keys, _REVISION_LABEL)}
-            options.append((step_costs.MATCH_LABEL_KEYS, f"matchLabelKeys {_REVISION_LABEL}", keys))
-        if has_untolerated_taint and not honours_taints(parsed):
-            policy = {"node_taints_policy": "Honor"}
-            options.append((step_costs.NODE_TAINTS_POLICY, "nodeTaintsPolicy Honor", policy))
-        for kind, text, fields in options:
+        key = parsed.topology_key
+        for kind, level, text, fields in _spread_edits(inputs, info, constraints[parsed.index], parsed):
+            # Counting fewer pods or nodes can also lower the minimum.
+            may_harm = kind in (step_costs.MATCH_LABEL_KEYS, step_costs.NODE_TAINTS_POLICY)
             if (cost := inputs.costs.of(kind)) is not None:
                 yield Step(
                     kind=kind,
                     object=inputs.class_name(info),
-                    text=f"{text} for the spread over {constraint.topology_key}",
-                    cost=cost,
+                    text=f"{text} over {key}",
+                    cost=cost * level,
                     series=f"{kind} {info.key} {parsed.index}",
+                    level=level,
                     subject_only=True,
-                    lift=on_specs(
-                        inputs.subject.keys_of_class(info), partial(_with_fields, parsed.index, fields)
-                    ),
-                    may_harm=True,  # counting fewer pods or nodes can also lower the minimum
-                    may_harm_subject=True,
+                    lift=on_specs(inputs.subject.keys_of_class(info), partial(_with_fields, key, fields)),
+                    may_harm=may_harm,
+                    may_harm_subject=may_harm,
                 )
+
+
+def _spread_edits(
+    inputs: StepInputs, info: PodInfo, constraint: TopologySpreadConstraint, parsed: SpreadConstraint
+) -> Iterator[tuple[str, int, str, dict[str, Any]]]:
+    """Yield the kind, level, text and changed fields of each step."""
+    cluster = inputs.subject.cluster
+    if (old := parsed.min_domains) > 1:
+        # Down to the eligible domains; then to 1, which also suits other steps that leave fewer of them.
+        domains = len(spread_counts(cluster, info.index, parsed.index)["domains"])
+        for level, new in enumerate((domains, 1) if 1 < domains < old else (1,), start=1):
+            yield step_costs.MIN_DOMAINS, level, f"minDomains {new} instead of {old}", {"min_domains": new}
+    for level in range(1, inputs.costs.max_skew + 1):
+        new = parsed.max_skew + level
+        yield step_costs.MAX_SKEW, level, f"maxSkew {new} instead of {parsed.max_skew}", {"max_skew": new}
+    if _REVISION_LABEL in info.labels and constraint.label_selector and not _mentions_revision(constraint):
+        keys = {"match_label_keys": (*constraint.match_label_keys, _REVISION_LABEL)}
+        yield step_costs.MATCH_LABEL_KEYS, 1, f"matchLabelKeys {_REVISION_LABEL} for the spread", keys
+    taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
+    if not honours_taints(parsed) and not all(
+        any(tolerates(t, taint, cluster.gates) for t in info.pod.spec.tolerations) for taint in taints
+    ):
+        policy = {"node_taints_policy": "Honor"}
+        yield step_costs.NODE_TAINTS_POLICY, 1, "nodeTaintsPolicy Honor for the spread", policy
 
 
 def _mentions_revision(constraint: TopologySpreadConstraint) -> bool:
@@ -230,13 +220,10 @@ def _mentions_revision(constraint: TopologySpreadConstraint) -> bool:
     return _REVISION_LABEL in str(constraint.to_manifest())
 
 
-def _with_fields(index: int, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
-    """Return the spec update that sets some fields of the spread constraint at `index`."""
-
-    def changed(position: int, item: TopologySpreadConstraint) -> TopologySpreadConstraint:
-        return item.model_copy(update=fields) if position == index else item
-
+def _with_fields(key: str, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
+    """Return the spec update that sets some fields of the hard spread constraint over `key`."""
     constraints = tuple(
-        changed(position, item) for position, item in enumerate(spec.topology_spread_constraints)
+        item.model_copy(update=fields) if item.topology_key == key and item.is_hard else item
+        for item in spec.topology_spread_constraints
     )
     return {"topology_spread_constraints": constraints}

@@ -16,7 +16,9 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
+from ....framework.build import build_cluster
 from ....framework.rules.groups import group_of
+from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
 from ....models.errors import KubestowError, is_interrupt
 from ....models.eviction_limits import EvictionLimits
@@ -27,8 +29,9 @@ from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
 from ...assumptions import of_suggestions
 from ..why.placeable import options_for_step
-from ..why.subjects import find_subject, group_subject, pod_subject
+from ..why.subjects import cause_of, find_subject, group_subject, pod_subject
 from .blocking import core_of, steps_affecting
+from .change_sets import changed_fields
 from .cluster_steps import cluster_steps
 from .extensions import IncrementalTrials
 from .group_steps import group_steps, priority_steps
@@ -40,6 +43,7 @@ from .requests import request_steps
 from .search import StepSetSearch, SuggestResults
 from .step import Menu, StepInputs
 from .trial import TrialRunner
+from .workload_steps import rollout_steps
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -183,11 +187,17 @@ def subjects_of(
     stands for no other pods.
     """
     cluster = before.cluster
+    placed = before.plan.placed()
     if names is not None:
         for name in names:
-            yield find_subject(cluster, name), ()
+            subject = find_subject(cluster, name)
+            group = subject.group
+            # A change to one member cannot start a gang that needs several more.
+            if group and group.quorum > 1 + len(group.running):
+                members = group_subject(cluster, group)
+                subject = members if members.keys.isdisjoint(placed) else subject
+            yield subject, ()
         return
-    placed = before.plan.placed()
     equivalent_pods: dict[object, list[str]] = {}
     for unscheduled in before.plan.unschedulable:
         i = cluster.pod_index[unscheduled.pod]
@@ -367,6 +377,7 @@ class SuggestQuestion:
             complete=needs_no_change or self.results.complete,
             suggestions=suggestions,
             blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
+            cause=cause.text if answer == "nothing" and (cause := cause_of(self.subject)) else "",
             menu=len(self.menu.steps),
             trials=self.results.n_tried,
             rounds=self.trials.rounds,
@@ -400,14 +411,23 @@ class SuggestQuestion:
 
 def menu_of(inputs: StepInputs) -> Menu:
     """Return all steps. Those that relax one rule further and further form a series of the menu."""
+    own_steps = list(pod_steps(inputs))
+    quotas = list(quota_steps(inputs))
+    if requeueing := [step for step in own_steps if step.via_controller]:  # they open other flavors' quotas
+        snapshot = retranslated(changed_fields(inputs.snapshot, requeueing), creating=())
+        subject = replace(inputs.subject, cluster=build_cluster(snapshot))
+        known = {step.series for step in quotas}
+        further = quota_steps(replace(inputs, snapshot=snapshot, subject=subject))
+        quotas += [step for step in further if step.series not in known]
     return Menu(
         (
-            *pod_steps(inputs),
+            *own_steps,
             *request_steps(inputs),
             *group_steps(inputs),
             *priority_steps(inputs),
             *cluster_steps(inputs),
-            *quota_steps(inputs),
+            *quotas,
             *move_steps(inputs),
+            *rollout_steps(inputs),
         )
     )

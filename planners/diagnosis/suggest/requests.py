@@ -86,6 +86,7 @@ def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
                 subject_only=True,
                 request=request,
+                via_controller=bool(info.pod.spec.queueing and info.pod.spec.queueing.charges),
             )
             yield with_amount(inputs, template, request.min_units)
 

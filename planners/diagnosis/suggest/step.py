@@ -56,6 +56,9 @@ class Step:
         If the step lowers a request, the amounts to which it may be lowered.
     increases : tuple of Increase
         The quotas that are raised.
+    via_controller : bool
+        Whether a controller reacts to the step, by admitting a job again or continuing a rollout. It may
+        then affect any rule, for better or worse.
     moved_pod : str
         The key of a pod that is evicted, and whose replacement must be placed. In a series of such steps,
         each moves a different pod, so a higher level does not include a lower one.
@@ -74,6 +77,7 @@ class Step:
     may_harm_subject: bool = False
     request: RequestRange | None = None
     increases: tuple[Increase, ...] = ()
+    via_controller: bool = False
     moved_pod: str = ""
 
 

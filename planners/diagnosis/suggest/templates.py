@@ -73,5 +73,6 @@ def patch_for_template(
             before = pod.get(key, [])
             retained = [item for item in template.get(key, ()) if item in value or item not in before]
             value = retained + [item for item in value if item not in before and item not in retained]
-        result[key] = value
+        if key in template or value not in (None, {}):  # otherwise there is nothing to remove
+            result[key] = value
     return result

@@ -27,6 +27,7 @@ from ....models.errors import KubestowError
 from ....models.tiers import ASKED, KEPT
 from ....solver.api import solve_round
 from ....solver.deadline import Deadline, OutOfTime
+from ...comparison.rollouts import with_rollouts
 from ...comparison.what_if import with_daemons_and_budgets
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
@@ -154,8 +155,12 @@ class TrialRunner:
         self.cutoff = cutoff
         self.rounds = 0  # how many rounds were solved
         steps = menu.series.values()  # one step of each series; the others have the same flags
-        self._harmful_series = frozenset(step.series for step in steps if step.may_harm)
-        self._series_harmful_to_subject = frozenset(step.series for step in steps if step.may_harm_subject)
+        self._harmful_series = frozenset(
+            step.series for step in steps if step.may_harm or step.via_controller
+        )
+        self._series_harmful_to_subject = frozenset(
+            step.series for step in steps if step.may_harm_subject or step.via_controller
+        )
         self._series_affecting_others = frozenset(step.series for step in steps if not step.subject_only)
         self._all_series = frozenset(step.series for step in steps)
         running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
@@ -198,6 +203,10 @@ class TrialRunner:
 
     def unvalidated_round(self, steps: Sequence[Step]) -> Snapshot:
         """Return the changed round, without checking that the API server would accept the edited fields."""
+        if any(step.via_controller for step in steps) and (
+            played := self.validated_round(self.change_set(steps))
+        ):
+            return played
         # A step either edits fields of objects, or is a `change` such as adding a node or deleting a pod.
         changed = changed_fields(self._snapshot, steps)
         change_steps = [step for step in steps if step.change is not None]
@@ -219,8 +228,9 @@ class TrialRunner:
         changed = self.validated_round(changes)
         moved = {step.moved_pod for step in steps if step.moved_pod}
         # A moved pod is deleted and recreated. It is no longer running, and its replacement must be placed.
-        protected = tuple(sorted(self.protected | moved))
-        running = self._protected_running - moved
+        existing = {pod.key for pod in changed.pods} if changed else set()  # a rollout deletes old pods
+        protected = tuple(sorted((self.protected & existing) | moved))
+        running = (self._protected_running & existing) - moved
 
         def trial(outcome: TrialOutcome, fixed_series: frozenset[str], plan: Plan | None = None) -> StepTrial:
             if plan is None:
@@ -276,7 +286,7 @@ class TrialRunner:
         except KubestowError:
             return None
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
-        return snapshot
+        return with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
 
     def _options_for_remaining_time(self) -> SolveOptions:
         return replace(self._options, time_limit=max(self.seconds_left(), _MIN_SECONDS))
@@ -286,6 +296,7 @@ class TrialRunner:
         if self.cutoff.expired:
             return Feasibility.OPEN
         self.rounds += 1
+        running = running.intersection(pod.key for pod in changed.pods)
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
         answer = placeable(snapshot, self._options_for_remaining_time(), self._cluster)
         match answer.verdict:

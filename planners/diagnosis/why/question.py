@@ -27,7 +27,7 @@ from .pod_dependencies import with_group_members
 from .price import cost_of_placing
 from .reasons import reasons_of
 from .spread_counts import spread_counts_field
-from .subjects import find_subject
+from .subjects import cause_of, find_subject
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -106,6 +106,8 @@ def why(
     search = CoreSearch(query, reasons, options_for_step(options, deadline), cluster)
     core = search.find_core(counting_core)
     document |= _impossible(subject, core)
+    if cause := cause_of(subject):
+        document["rootCause"] = cause.document()
     if cores > 1 and core.proven:
         further = other_cores(search, core, cores - 1)
         document["otherCores"] = [_core(subject, other) for other in further.cores]

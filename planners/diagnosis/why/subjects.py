@@ -7,7 +7,10 @@ from typing import TYPE_CHECKING
 from ....framework.rules.composites import composites
 from ....framework.rules.groups import group_of, groups
 from ....framework.runs.explain import find_pod
+from ....framework.runs.pod_names import full_name
+from ....framework.state.state import State
 from ....models.errors import KubestowError
+from ..pending.root_cause import RootCause, root_cause
 from .reasons import Subject
 
 if TYPE_CHECKING:
@@ -26,6 +29,8 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     KubestowError
         If it is neither, or if the group has no pending member.
     """
+    if all(name not in (group.key, group.name) for group in groups(cluster)):
+        name = full_name(cluster.snapshot, name)
     pod_names = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
     matching_groups = [group for group in groups(cluster) if name in (group.key, group.name)]
     trees = [
@@ -44,6 +49,13 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
             f"{cluster.snapshot.name}: '{name}' matches {len(matching_groups)} groups: {keys}"
         )
     return group_subject(cluster, matching_groups[0])
+
+
+def cause_of(subject: Subject) -> RootCause | None:
+    """Return a subject's root cause before the round; a member's own cause comes before its gang's."""
+    state = State.initial(subject.cluster)
+    causes = (root_cause(subject.cluster, state, info.index) for info in subject.representatives)
+    return min((c for c in causes if c.kind != "order"), key=lambda c: c.kind == "gang", default=None)
 
 
 def pod_subject(cluster: Cluster, i: int) -> Subject:

@@ -89,13 +89,20 @@ def _describe(constraint: SpreadConstraint) -> str:
 
 
 def _softened(constraint: TopologySpreadConstraint, spec: PodSpec) -> dict[str, Any]:
-    """Return the constraints with one of them made soft; removing all would enable the defaults."""
-    soft = constraint.model_copy(
-        update={"when_unsatisfiable": "ScheduleAnyway", "min_domains": None, "fallback_criteria": ()}
-    )
-    constraints = spec.topology_spread_constraints
+    """Return the constraints with one of them made soft; removing all would enable the defaults.
+
+    It is found by its key, since other fields may have changed. The API allows one hard and one soft
+    constraint for each key, so it is removed if there is a soft one already.
+    """
+    constraints, key = spec.topology_spread_constraints, constraint.topology_key
+    has_soft = any(item.topology_key == key and not item.is_hard for item in constraints)
+    soft = {"when_unsatisfiable": "ScheduleAnyway", "min_domains": None, "fallback_criteria": ()}
     return {
-        "topology_spread_constraints": tuple(soft if item == constraint else item for item in constraints)
+        "topology_spread_constraints": tuple(
+            item.model_copy(update=soft) if item.topology_key == key else item
+            for item in constraints
+            if not (has_soft and item.topology_key == key and item.is_hard)
+        )
     }
 
 

@@ -28,7 +28,7 @@ def test_injected_fields_are_not_written_to_template(tmp_path):
     pod["metadata"]["ownerReferences"] = [owner]
     file = tmp_path / "cluster.json"
     file.write_text(json.dumps([node("n1", taint="team"), workload("web", 4000, kind="StatefulSet"), pod]))
-    [line] = ks.suggest(file, alternatives=1).answer.answers[0].suggestions[0].kubectl
+    line = " ".join(ks.suggest(file, alternatives=1).answer.answers[0].suggestions[0].kubectl)
     assert '"key":"team"' in line
     assert "-c main --requests=cpu=3 " in line
     assert "injected" not in line
@@ -38,5 +38,5 @@ def test_injected_fields_are_not_written_to_template(tmp_path):
 def test_label_with_an_empty_value_stays_in_a_selector():
     web = ks.pod("web").req(cpu="1").label(canary="").spread("zone", min_domains=2)
     cluster = ks.cluster(ks.node("a", zone="a"), web.named("old").on("a"), web)
-    [line] = ks.suggest(cluster, "web", alternatives=1).answer.answers[0].suggestions[0].kubectl
-    assert '"labelSelector":{"matchLabels":{"canary":""}}' in line
+    line = " ".join(ks.suggest(cluster, "web", alternatives=1).answer.answers[0].suggestions[0].kubectl)
+    assert '"labelSelector": {"matchLabels": {"canary": ""}}' in line

@@ -1,0 +1,79 @@
+"""Name what pod `i` needs and the cluster lacks, if kube-scheduler's message does not."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ....framework.definitions import names
+from ....framework.dra.index import device_index
+from ....framework.rules.spread import hard_constraints
+from ....framework.volumes.pod_volumes import uses_of
+from ....framework.volumes.storage import storage_of
+from ....models.kubernetes.gpu_sharing import SHARE_CLAIM
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Sequence
+
+    from ....framework.definitions.arrays import Bools
+    from ....framework.index.cluster import Cluster
+    from ....models.kubernetes.resource_api import DeviceSelector
+
+
+def missing_topology_label(cluster: Cluster, i: int, filters: Container[str], nodes: Bools) -> str:
+    """Describe a required topology key that all of `nodes` lack; empty if there is none."""
+    rules: dict[str, str] = {}
+    if names.POD_TOPOLOGY_SPREAD in filters:
+        rules |= {item.topology_key: "topology spread" for item in hard_constraints(cluster, i)}
+    if names.INTER_POD_AFFINITY in filters:
+        rules |= {term.topology_key: "pod affinity" for term in cluster.pods[i].terms.required_affinity}
+    for key, rule in rules.items():
+        labelled = cluster.domains(key).ids >= 0
+        if not labelled[nodes].any():
+            scope = "no node that they otherwise fit" if labelled.any() else "no node"
+            return f"{scope} has the label {key}, which their {rule} requires"
+    return ""
+
+
+def missing_claim_template(cluster: Cluster, i: int) -> str:
+    """Return the key of a ResourceClaimTemplate that does not exist; empty if all do."""
+    pod, existing = cluster.pods[i].pod, {item.key for item in cluster.snapshot.resource_claim_templates}
+    templates = filter(None, (entry.resource_claim_template_name for entry in pod.spec.resource_claims))
+    return next((key for name in templates if (key := f"{pod.namespace}/{name}") not in existing), "")
+
+
+def unbound_claims(cluster: Cluster, i: int) -> tuple[str, str] | None:
+    """Return the keys of the PersistentVolumeClaims without a volume, and a description of their classes."""
+    claims = (storage_of(cluster).claims.get(use.key) for use in uses_of(cluster).of(i).claims)
+    classes = {
+        item.key: item.spec.storage_class_name for item in claims if item and not item.spec.volume_name
+    }
+    existing = {item.name for item in cluster.snapshot.storage_classes}
+    texts = (
+        f"StorageClass {name}{'' if name in existing else ' does not exist'}" if name else "no StorageClass"
+        for name in dict.fromkeys(classes.values())
+    )
+    return (", ".join(classes), ", ".join(texts)) if classes else None
+
+
+def unmatched_device_request(cluster: Cluster, i: int) -> str:
+    """Describe a request that no device matches, whether free or not; empty if there is none."""
+    index = device_index(cluster)
+    if index is None or any(entry.name == SHARE_CLAIM for entry in cluster.pods[i].pod.spec.resource_claims):
+        return ""
+
+    def mismatch(class_name: str, selectors: Sequence[DeviceSelector]) -> str:
+        selection = index.selections.of(class_name, selectors)
+        if selection is None or any(selection.match(device) is True for device in index.inventory.devices):
+            return ""
+        if not selectors:
+            return f"no ResourceSlice has a device that matches DeviceClass {class_name}"
+        text = " && ".join(" ".join(item.cel.expression.split()) for item in selectors if item.cel)
+        return mismatch(class_name, ()) or f"no device of class {class_name} matches the selector {text}"
+
+    for claim in (index.claims[item.key] for item in index.claims_of(i)):
+        for request in () if claim.status.allocation else claim.spec.devices.requests:
+            alternatives = (request.exactly,) if request.exactly else request.first_available
+            texts = [mismatch(item.device_class_name, item.selectors) for item in alternatives]
+            if all(texts):
+                return "; ".join(texts)
+    return ""

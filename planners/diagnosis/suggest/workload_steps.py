@@ -1,0 +1,88 @@
+"""Build the steps of `suggest` to which a controller reacts: rollout settings, and Kueue's flavors."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ....instances.gangs.kueue_flavors import taint_text, untolerated_taints
+from ....models.inputs import step_costs
+from ....models.inputs.changes import Patch
+from ....models.kubernetes.controllers import DaemonSet, Deployment
+from ....models.kubernetes.kueue import ResourceFlavor
+from ....models.kubernetes.pod import Pod, Toleration
+from ....models.lifecycle.owners import Owners, active_pods, with_spec
+from ....models.lifecycle.revisions import up_to_date_pods
+from ....models.lifecycle.rollouts import has_automatic_updates, rollout_limits
+from ..why.reasons.base import on_pods
+from .step import Step
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterator
+
+    from .step import StepInputs
+
+
+def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
+    """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
+    cost, owners = inputs.costs.of(step_costs.ROLLOUT), Owners(inputs.snapshot)
+    item = owners.top(inputs.subject.infos[0].pod)
+    if cost is None or not isinstance(item, Deployment | DaemonSet) or not has_automatic_updates(item):
+        return
+    pods = active_pods(inputs.snapshot, item)
+    current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
+    if len(current) == len(pods) or not inputs.subject.keys <= current:
+        return
+    if isinstance(item, DaemonSet):
+        surges = rollout_limits(item, len(pods))[0]
+        field, settings = "updateStrategy", [{"maxSurge": 0, "maxUnavailable": 1}] if surges else []
+    else:
+        replicas = item.spec.replicas
+        now = replicas if item.spec.strategy.type == "Recreate" else rollout_limits(item, replicas)[1]
+        values = sorted({now + 1, now + 2, replicas})
+        field, settings = "strategy", [{"maxUnavailable": n} for n in values if now < n <= replicas]
+    for level, setting in enumerate(settings, start=1):
+        yield Step(
+            kind=step_costs.ROLLOUT,
+            object=f"{item.kind} {item.key}",
+            text=f"{' and '.join(f'{k} {v}' for k, v in setting.items())}, so that old pods leave first",
+            cost=cost * level,
+            series=step_costs.ROLLOUT,
+            level=level,
+            change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),
+            via_controller=True,
+        )
+
+
+def flavor_steps(inputs: StepInputs) -> Iterator[Step]:
+    """Yield a toleration for each taint of a ResourceFlavor, which the nodes need not have."""
+    cost, subject = inputs.costs.of(step_costs.TOLERATION), inputs.subject
+    flavors = [item.spec for item in inputs.snapshot.custom_resources if isinstance(item, ResourceFlavor)]
+    pods = [info.pod for info in subject.representatives if info.pod.spec.queueing]
+    labels = {key for flavor in flavors for key in flavor.node_labels}
+    if cost is None or not pods:
+        return
+    owners = Owners(inputs.snapshot)
+    for taint in dict.fromkeys(
+        t for flavor in flavors for pod in pods for t in untolerated_taints(flavor, pod)
+    ):
+        toleration = Toleration(key=taint.key, operator="Equal", value=taint.value, effect=taint.effect)
+        yield Step(
+            kind=step_costs.TOLERATION,
+            object=subject.name,
+            text=f"tolerate {taint_text(taint)}",
+            cost=cost,
+            series=f"{step_costs.TOLERATION} {taint_text(taint)}",
+            lift=on_pods(subject.keys, partial(_tolerating, toleration, labels, owners)),
+            via_controller=True,
+        )
+
+
+def _tolerating(toleration: Toleration, flavor_labels: Container[str], owners: Owners, pod: Pod) -> Pod:
+    """Add a toleration, and undo the pod's restriction to the flavors that were eligible without it."""
+    own = (owners.template(pod) or pod).spec
+    selector = {
+        k: v for k, v in pod.spec.node_selector.items() if k in own.node_selector or k not in flavor_labels
+    }
+    tolerations = (*pod.spec.tolerations, toleration)
+    return with_spec(pod, tolerations=tolerations, node_selector=selector, affinity=own.affinity)

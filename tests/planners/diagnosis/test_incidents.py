@@ -1,0 +1,178 @@
+"""Common incidents: every mode of `explain` names the same cause, and `suggest` finds the usual remedy."""
+
+import pytest
+from support.builders import ecosystem
+from support.control_plane.objects import (
+    DRA,
+    HOST,
+    bare_pod,
+    gpu,
+    node,
+    resource,
+    selector,
+    workload,
+)
+
+import kubestow as ks
+from kubestow.instances.manifests import snapshot_of
+from kubestow.models.errors import KubestowError
+
+pytestmark = pytest.mark.slow
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+SPREAD = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule", "labelSelector": {}}
+TAINTED = {"nodeTaints": [{"key": "spot", "effect": "NoSchedule"}]}
+
+
+def device_claim(expression):
+    exactly = {"deviceClassName": "gpu", "selectors": [{"cel": {"expression": expression}}]}
+    claim = resource(
+        DRA, "ResourceClaim", "c", spec={"devices": {"requests": [{"name": "r", "exactly": exactly}]}}
+    )
+    return [claim, resource(DRA, "DeviceClass", "gpu", spec={})]
+
+
+def volume(claim):
+    return {"volumes": [{"name": "v", "persistentVolumeClaim": {"claimName": claim}}]}
+
+
+def near(key):
+    return {"affinity": {"podAffinity": {REQUIRED: [{"topologyKey": key, "labelSelector": selector("db")}]}}}
+
+
+USES_CLAIM = {"resourceClaims": [{"name": "g", "resourceClaimName": "c"}]}
+PORT = {"containers": [{"name": "c", "image": "i", "ports": [{"containerPort": 80, "hostPort": 80}]}]}
+DISK = {
+    "storageClassName": "gp9",
+    "accessModes": ["ReadWriteOnce"],
+    "resources": {"requests": {"storage": "1Gi"}},
+}
+CAUSES = {
+    "label rack, which their topology spread": ({"topologySpreadConstraints": [SPREAD]}, []),
+    "label rack, which their pod affinity": (near("rack"), []),
+    "affinity to pods with app=db": (near(HOST), []),
+    "host port 80/TCP": (PORT, [bare_pod("old", 1, nodeName="n1", **PORT)]),
+    "ResourceClaimTemplate default/t": (
+        {"resourceClaims": [{"name": "g", "resourceClaimTemplateName": "t"}]},
+        [],
+    ),
+    'selector device.driver == "x"': (USES_CLAIM, [gpu("n1"), *device_claim('device.driver == "x"')]),
+    "matches DeviceClass gpu": (USES_CLAIM, device_claim("true")),
+    "default/data (StorageClass gp9 does not exist)": (
+        volume("data"),
+        [resource("v1", "PersistentVolumeClaim", "data", spec=DISK)],
+    ),
+}
+
+
+def common_cause(snapshot, name):
+    [cause] = ks.pending(snapshot, workers=1).summary.causes
+    for answer in (ks.explain(snapshot, name), ks.why(snapshot, name, workers=1)):
+        assert answer.document["rootCause"] == {"kind": cause.kind, "text": cause.text}
+        assert cause.text in " ".join(str(answer).split())
+    return cause.text
+
+
+def suggestions(objects, name):
+    return ks.suggest(snapshot_of(objects), name, workers=1).answer.answers[0].suggestions
+
+
+@pytest.mark.parametrize("text", CAUSES)
+def test_all_modes_name_the_same_object(text):
+    spec, others = CAUSES[text]
+    assert text in common_cause(snapshot_of([node("n1"), bare_pod("web", 100, **spec), *others]), "pod/web")
+
+
+def test_replicas_with_different_missing_claims_share_a_cause():
+    pods = [bare_pod(f"db-{k}", 1, **volume(f"data-{k}")) for k in range(2)]
+    [cause] = ks.pending(snapshot_of([node("n1"), *pods])).summary.causes
+    assert cause.text == 'persistentvolumeclaim "data-0", "data-1" not found'
+
+
+def queued_job(quotas, **pod_spec):
+    """Return a Job of two pods, and flavors with these quotas and a node each. `spot` is tainted."""
+    flavors = [{"name": k, "resources": [{"name": "cpu", "nominalQuota": v}]} for k, v in quotas.items()]
+    job = ecosystem.job(2, {})
+    job["spec"]["template"]["spec"].update(pod_spec)
+    return [
+        *(node(name, pool=name) for name in quotas),
+        *(
+            ecosystem.kueue("ResourceFlavor", k, nodeLabels={"pool": k}, **(TAINTED if k == "spot" else {}))
+            for k in quotas
+        ),
+        ecosystem.kueue(
+            "ClusterQueue",
+            "acme",
+            namespaceSelector={},
+            resourceGroups=[{"coveredResources": ["cpu"], "flavors": flavors}],
+        ),
+        ecosystem.kueue("LocalQueue", "acme", clusterQueue="acme"),
+        job,
+    ]
+
+
+def test_all_modes_name_the_taint_of_a_flavor():
+    assert "taint spot:NoSchedule" in common_cause(snapshot_of(queued_job({"spot": 4})), "job/acme")
+
+
+@pytest.mark.parametrize(
+    "objects, kinds",
+    [
+        pytest.param(queued_job({"spot": 4}), {"toleration"}, id="only flavor"),
+        pytest.param(queued_job({"fixed": 0, "spot": 4}), {"toleration"}, id="other flavor is full"),
+        pytest.param(queued_job({"fixed": 1}), {"request"}, id="smaller pods fit the quota"),
+        pytest.param(queued_job({"spot": 0}), {"toleration", "quota"}, id="no quota either"),
+        pytest.param(queued_job({"fixed": 4}, nodeSelector={"pool": "x"}), {"nodeSelector"}, id="selector"),
+    ],
+)
+def test_suggestion_admits_the_whole_job(objects, kinds):
+    [match] = [each for each in suggestions(objects, "job/acme") if {s.kind for s in each.steps} == kinds]
+    assert len(match.placed) == 2
+    assert "job acme" in " ".join(match.kubectl)
+
+
+def stuck_rollout():
+    pods = [bare_pod("web-old", 100, nodeName="n1"), bare_pod("web-new", 4000)]
+    for pod, revision in zip(pods, ("old", "new"), strict=True):
+        owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": f"web-{revision}", "controller": True}
+        pod["metadata"] |= {
+            "labels": {"app": "web", "pod-template-hash": revision},
+            "ownerReferences": [owner],
+        }
+    return [node("n1"), workload("web", 4000), *pods]
+
+
+def test_surge_pod_gets_max_unavailable():
+    [command] = suggestions(stuck_rollout(), "deploy/web")[0].kubectl
+    assert command.endswith("""'{"spec":{"strategy":{"rollingUpdate":{"maxUnavailable":1}}}}'""")
+
+
+@pytest.mark.parametrize(
+    "name", ["deploy/web", "deployments.apps/default/web", "rs/web-new", "po/web-new", "web"]
+)
+def test_workload_stands_for_its_pending_pod(name):
+    assert ks.explain(snapshot_of(stuck_rollout()), name).document["pod"] == "default/web-new"
+
+
+@pytest.mark.parametrize("name, problem", [("deploy/web", "no pending pod"), ("sts/web", "not in the input")])
+def test_workload_without_pending_pod_is_an_error(name, problem):
+    with pytest.raises(KubestowError, match=problem):
+        ks.explain(snapshot_of(stuck_rollout()[:-1]), name)
+
+
+@pytest.mark.parametrize(
+    "label, kind", [("kubernetes.io/arch", "topologyDropped"), ("block", "topologyWider")]
+)
+def test_only_a_location_widens_a_topology_and_the_group_is_not_patched(label, kind):
+    spec = {
+        "schedulingPolicy": {"gang": {"minCount": 2}},
+        "schedulingConstraints": {"topology": [{"key": "rack"}]},
+    }
+    objects = [resource("scheduling.k8s.io/v1alpha3", "PodGroup", "train", spec=spec)]
+    for k in "ab":
+        objects += [
+            node(k, zone=k, rack=k, **{label: "x"}),
+            bare_pod(k, 4000, schedulingGroup={"podGroupName": "train"}),
+        ]
+    first = next(each for each in suggestions(objects, "podgroup/train") if "topology" in each.steps[0].kind)
+    assert first.steps[0].kind == kind
+    assert [line.partition(":")[0] for line in first.kubectl] == ["# PodGroup default/train is immutable"]
