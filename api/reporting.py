@@ -77,19 +77,19 @@ class Report:
             raise KubestowError("a planner's answer has no figure")
         draw(path, self._result, figure, self._solved, self._timelines)
 
-    def page(self, topology_key: str | None) -> str:
-        """Return the HTML page."""
+    def page(self, topology_key: str | None, source: str = "", file: str = "-") -> str:
+        """Return the HTML page, whose commands name the input as `source` and the result as `file`."""
         with _report_extra("kubestow report"):
             from ..reports.html.page import changes_page, round_page, simulation_page, study_page
         match result := self._result:
             case Study():
                 return study_page(result)
             case Rounds():
-                return round_page(result, self._solved, topology_key, self._why_headlines)
+                return round_page(result, self._solved, topology_key, self._why_headlines, source)
             case Simulated():
                 return simulation_page(result, self._timelines)
             case _:
-                return changes_page(result, self._snapshot)
+                return changes_page(result, self._snapshot, file)
 
 
 def _replay_plans(rounds: Rounds, snapshot: Snapshot, watch: ProgressListener) -> dict[str, SolvedRound]:

@@ -10,7 +10,7 @@ import click
 from .help import Command
 from .inputs import OPENB, clusters, complete_instance, input_options, reject_repeated_stdin
 from .options import FILE
-from .printing import warn_if_format
+from .printing import input_arguments, warn_if_format
 from .stderr import note, progress_display, verbosity_options
 
 if TYPE_CHECKING:
@@ -126,7 +126,10 @@ def report(
     if plot is not None:
         result.plot(plot, figure)
     if output is not None:
-        _write(output, result.page(topology_key))
+        source = ""
+        if snapshot is not None and isinstance(parsed, Rounds) and "-" not in instance:
+            source = input_arguments(instance or _recorded_sources(parsed.instance, cli_options))
+        _write(output, result.page(topology_key, source, document))
 
 
 def _write(output: str, text: str) -> None:

@@ -329,6 +329,15 @@ class Hindsight(PlanModel):
     nodes_sufficient: int
 
 
+class RunningPods(PlanModel):
+    """The number of pods of one priority that run before the round, and after each plan."""
+
+    priority: int
+    before: int
+    optimal: int
+    greedy: int
+
+
 class Comparison(DocumentModel):
     """The document of `kubestow compare`.
 
@@ -340,11 +349,12 @@ class Comparison(DocumentModel):
     tiers: tuple[ComparedTier, ...]
     first_difference: str | None
     pods: tuple[ComparedPod, ...]
+    running: tuple[RunningPods, ...] = ()
     without_evictions: WithoutEvictions | None = None
     given: Plan | None = None
     hindsight: Hindsight | None = None
 
-    omitted_if_empty = ("without_evictions", "given", "hindsight")
+    omitted_if_empty = ("running", "without_evictions", "given", "hindsight")
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]

@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
 
+from ...framework.build import build_cluster
+from ...framework.planning.measures.running_pods import running_pods
 from ...models.errors import KubestowError
 from ...models.eviction_limits import EvictionLimits
 from ...models.lifecycle.pod_removal import without_pods
@@ -123,6 +125,11 @@ def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding
         *check_plan(snapshot, comparison.greedy),
         *_check_tables(comparison),
     ]
+    if comparison.running:
+        running = running_pods(build_cluster(snapshot), comparison.optimal, comparison.greedy)
+        findings.append(
+            _check_equal("the counts of running pods match the plans", comparison.running, running)
+        )
     if comparison.without_evictions is not None:
         findings += _check_plan_without_evictions(snapshot, comparison, comparison.without_evictions)
     if comparison.given is not None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...framework.planning.measures.running_pods import running_pods
 from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
 from ...models.progress import ignore_progress
 from ...models.tiers import importance
@@ -68,7 +69,8 @@ def compare(
     if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
         greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
     optimal = with_alternative(best, options, watch) if without_violations else best.plan
-    comparison = compared(optimal, greedy)
+    running = running_pods(best.cluster, optimal, greedy)
+    comparison = compared(optimal, greedy).model_copy(update={"running": running})
     if given_round:
         comparison = comparison.model_copy(update={"given": given_round.plan})
     if not without_evictions or optimal.stats.interrupted:

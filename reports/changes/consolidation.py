@@ -38,11 +38,16 @@ def consolidation_report(answer: Consolidation) -> RenderableType:
 
 
 def _headline(answer: Consolidation) -> str:
-    before = f"{format_amount(answer.price_now)} for {count(answer.priced, 'priced node')}"
-    return f"{format_amount(answer.optimal.price)} instead of {before}, {proof_status(answer.optimal.tiers)}"
+    before, after = format_amount(answer.price_now), format_amount(answer.optimal.price)
+    verb = "falls" if answer.optimal.price < answer.price_now else "rises"
+    change = f"stays at {before}" if before == after else f"{verb} from {before} to {after}"
+    nodes = count(answer.priced, "priced node")
+    return f"the total price {change} ({nodes} today), {proof_status(answer.optimal.tiers)}"
 
 
 def _step_summary(plan: ConsolidationPlan) -> str:
+    if not (plan.bought or plan.moves or plan.returned):
+        return "no node is bought or removed"
     new_nodes = count(sum(item.count for item in plan.bought), "node")
     batches = "1 batch" if plan.batches == 1 else f"{plan.batches} batches"
     moves = count(len(plan.moves), "move") + (f" in {batches}" if plan.moves else "")
@@ -60,7 +65,7 @@ def _new_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
             format_amount(item.price),
             PodNames(", ".join(original.get(pod, pod) for pod in pods) or "-"),
         )
-        for item in plan.bought
+        for item in sorted(plan.bought, key=lambda item: -item.price)
         for name, pods in item.nodes.items()
     ]
     return section(
@@ -73,7 +78,8 @@ def _new_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
 
 
 def _removed_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
-    rows = [(item.node, item.group, item.zone or "-", format_amount(item.price)) for item in plan.returned]
+    costliest_first = sorted(plan.returned, key=lambda item: -item.price)
+    rows = [(item.node, item.group, item.zone or "-", format_amount(item.price)) for item in costliest_first]
     return section(
         "Nodes to remove", ("node", "group", "zone", "price"), rows, right_aligned=(3,), plural_noun="nodes"
     )

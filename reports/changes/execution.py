@@ -10,6 +10,8 @@ from rich.text import Text
 from ...models.results.execution import MoveAnswer
 from ..terminal.text import listed
 
+TO_APPLY = "To apply, save this answer with -o json and run:"
+
 
 def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
     """Yield the closing lines; there are none if the answer has nothing to apply."""
@@ -22,4 +24,4 @@ def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
     if execution.refusal:
         yield Text(f"No script can apply this answer: {execution.refusal}.")
     else:
-        yield Text(f"To apply, save this answer with -o json and run: {execution.command}")
+        yield Text(f"{TO_APPLY} {execution.command}")

@@ -16,11 +16,13 @@ from ..terminal.text import count
 def fit_report(answer: Fit) -> RenderableType:
     """Return the copies that fit at best and with greedy, by node, and why one more does not fit."""
     best, greedy = answer.optimal, answer.greedy
-    copy_size = "1 pod" if answer.pods_per_copy == 1 else f"{answer.pods_per_copy} pods each"
+    copy_size = "" if answer.pods_per_copy == 1 else f" ({answer.pods_per_copy} pods each)"
     lines = [
-        Text.assemble((answer.instance, "bold"), f": copies of {answer.template} ({copy_size})"),
+        Text.assemble(
+            (answer.instance, "bold"), f": further copies of {answer.template} that fit{copy_size}"
+        ),
         Text(f"  most:   {_copies_text(best)}{_proof_suffix(answer)}", style="bold"),
-        Text(f"  greedy: {_copies_text(greedy)}"),
+        Text(f"  greedy: {_copies_text(greedy)} (kube-scheduler's algorithm)"),
     ]
     if answer.rejected:
         lines.append(Text(f"  admission rejects the next copy: {answer.rejected}"))
@@ -39,7 +41,7 @@ def fit_report(answer: Fit) -> RenderableType:
 def _copies_text(fitting: Fitting) -> str:
     parts = ["1 copy" if fitting.copies == 1 else f"{fitting.copies} copies"]
     if fitting.waiting_scheduled:
-        parts.append(f"with {count(fitting.waiting_scheduled, 'pending pod')}")
+        parts.append(f"after placing {count(fitting.waiting_scheduled, 'pending pod')}")
     if fitting.evictions:
         parts.append(f"with {count(len(fitting.evictions), 'eviction')}")
     return " ".join(parts)
@@ -58,7 +60,7 @@ def _nodes(answer: Fit) -> list[RenderableType]:
     """Return a row for each node that takes copies with either scheduler."""
     best = {entry.node: entry.pods for entry in answer.optimal.nodes}
     greedy = {entry.node: entry.pods for entry in answer.greedy.nodes}
-    nodes = sorted(best.keys() | greedy.keys())
+    nodes = sorted(best.keys() | greedy.keys(), key=lambda name: (-best.get(name, 0), name))
     rows = [(name, str(best.get(name, 0)), str(greedy.get(name, 0))) for name in nodes]
     return section(
         "New pods per node", ("node", "most", "greedy"), rows, right_aligned=(1, 2), plural_noun="nodes"

@@ -21,7 +21,7 @@ from ..terminal.workloads import PodNames
 def provision_report(answer: Provision) -> RenderableType:
     """Return the report: the purchase, a row for each group and for each node, tiers, baselines."""
     return Group(
-        Text.assemble((answer.instance, "bold"), ": nodes to buy"),
+        Text.assemble((answer.instance, "bold"), ": new nodes for the pending pods"),
         *_headlines(answer),
         *_saving(answer),
         *_purchases(answer),
@@ -43,17 +43,26 @@ def _headlines(answer: Provision) -> list[RenderableType]:
     if not answer.needs_steering:
         return [Text(f"  {best}", style="bold")]
     if answer.unsteered is None:
-        warning = f"only if pods are steered: {greedy}, and no purchase was found that suits it"
+        warning = f"only if pods are steered to planned nodes: {greedy}, and no purchase found suits it"
         return [Text(f"  {best}", style="bold"), Text(f"  {warning}", style="bold")]
     unsteered = answer.unsteered.purchase
-    placed = f"kube-scheduler places {count(unsteered.scheduled, 'pending pod')}"
+    placed = f"kube-scheduler then places {count(unsteered.scheduled, 'pending pod')}"
+    nodes = _nodes_and_price(answer.purchase) if answer.purchase.nodes else "the existing nodes"
+    steered = f"{nodes} would do for {count(answer.purchase.scheduled, 'pod')}"
     return [
-        Text(
-            f"  {count(unsteered.nodes, 'node')} for {format_amount(unsteered.price)}: {placed}", style="bold"
-        ),
-        Text(f"  with steering, {best}"),
-        Text(f"  on those nodes, {greedy}"),
+        Text(f"  buy {_nodes_and_price(unsteered)}: {placed}", style="bold"),
+        Text(f"  alternative: if you steer pods to planned nodes, {steered} ({proof_status(answer.tiers)})"),
     ]
+
+
+def _is_priced(purchase: Purchase) -> bool:
+    """Whether the price says more than the node count: without prices, each node counts 1."""
+    return any(item.price != 1 for item in purchase.bought)
+
+
+def _nodes_and_price(purchase: Purchase) -> str:
+    price = f" at a total price of {format_amount(purchase.price)}" if _is_priced(purchase) else ""
+    return count(purchase.nodes, "node") + price
 
 
 def _purchases(answer: Provision) -> list[RenderableType]:
@@ -66,11 +75,14 @@ def _purchases(answer: Provision) -> list[RenderableType]:
 
 def _purchase_summary(answer: Provision) -> str:
     purchase = answer.purchase
-    new_nodes = f"{count(purchase.nodes, 'node')} for {format_amount(purchase.price)}"
-    limit = "" if answer.max_price is None else f" of at most {format_amount(answer.max_price)}"
-    placed = f"{count(purchase.scheduled, 'pending pod')} placed, {len(answer.waiting)} left"
-    subject = new_nodes + limit if purchase.nodes else "no nodes to buy"
-    return f"{subject}: {placed}, {proof_status(answer.tiers)}"
+    if not (purchase.nodes or purchase.scheduled or answer.waiting):
+        return "no nodes to buy: no pod is pending"
+    subject = f"buy {_nodes_and_price(purchase)}" if purchase.nodes else "no nodes to buy"
+    if answer.waiting and not purchase.nodes:
+        subject = "no node on offer helps" if answer.status == "OPTIMAL" else "no helpful purchase was found"
+    limit = "" if answer.max_price is None else f" within --max-price {format_amount(answer.max_price)}"
+    placed = f"{count(purchase.scheduled, 'pending pod')} placed, {len(answer.waiting)} still pending"
+    return f"{subject}{limit}: {placed}, {proof_status(answer.tiers)}"
 
 
 def proof_status(tiers: tuple[PurchaseTier, ...]) -> str:
@@ -81,24 +93,26 @@ def proof_status(tiers: tuple[PurchaseTier, ...]) -> str:
                 return f"not proven (no bound on {tier.name} yet)"
             limit = "most" if tier.sense == "max" else "least"
             return f"not proven: {tier.name} at {limit} {format_tier_value(tier, tier.bound)}"
-    return "proven"
+    return "proven optimal"
 
 
 def _saving(answer: Provision) -> list[RenderableType]:
     """Return a line that compares the price with the baselines', if there are any."""
+    if answer.unsteered or not (answer.purchase.nodes or answer.saved):  # `saved` is not the headline's
+        return []
     if answer.saved is None:
-        text = "the baselines below place fewer pods" if answer.heuristics else ""
+        text = "the Cluster Autoscaler estimates place fewer pods" if answer.heuristics else ""
     elif answer.saved:
-        text = f"{format_amount(answer.saved)} less than the cheapest baseline below"
+        text = f"the price is {format_amount(answer.saved)} below the cheapest Cluster Autoscaler estimate"
     else:
-        text = "as cheap as the cheapest baseline below"
+        text = "as cheap as the cheapest Cluster Autoscaler estimate"
     return [Text(f"  {text}")] if text else []
 
 
 def _node_group_table(title: str, purchase: Purchase) -> list[RenderableType]:
     rows = [
         (item.group, item.zone or "-", str(item.count), format_amount(item.price), format_amount(item.cost))
-        for item in purchase.bought
+        for item in sorted(purchase.bought, key=lambda item: -item.cost)  # a short table keeps the first
     ]
     return section(
         title,
@@ -114,7 +128,7 @@ def _new_node_table(answer: Provision) -> list[RenderableType]:
     title = "Pods on new nodes" + (", with steering" if answer.needs_steering else "")
     rows = [
         (name, str(len(pods)), PodNames(", ".join(pods) or "-"))
-        for item in purchase.bought
+        for item in sorted(purchase.bought, key=lambda item: -item.price)
         for name, pods in item.nodes.items()
     ]
     return section(title, ("node", "pods", "names"), rows, right_aligned=(1,), plural_noun="nodes")
@@ -150,7 +164,10 @@ def _baseline_table(answer: Provision) -> list[RenderableType]:
 
 
 def _purchase_text(new_nodes: tuple[BoughtNodes, ...]) -> str:
-    parts = (f"{item.count} {item.group}{f' in {item.zone}' if item.zone else ''}" for item in new_nodes)
+    parts = (
+        f"{item.count} {item.group}{f' in {item.zone}' if item.zone else ''}"
+        for item in sorted(new_nodes, key=lambda item: -item.cost)
+    )
     return ", ".join(parts) or "-"
 
 

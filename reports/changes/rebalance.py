@@ -21,6 +21,15 @@ from ..terminal.text import count, proven_text
 from ..terminal.view import EVERYTHING, View
 from .execution import execution_lines
 
+_GOALS = {
+    "admit": "admit pending pods",
+    "free-nodes": "empty nodes",
+    "cheapest": "lower the price of the nodes in use",
+    "pack": "use fewer nodes",
+    "spread": "even out pod counts",
+    "skew": "repair topology spread",
+}
+
 
 def rebalance_report(answer: Rebalance, view: View = EVERYTHING) -> RenderableType:
     """Return the report: the headline, tiers of both plans, the front, moves, bindings, freed nodes."""
@@ -58,7 +67,7 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
     proof = "proven optimal" if best.proven else _unproven_text(answer)
     effort = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
     return [
-        Text.assemble((answer.instance, "bold"), f": {answer.goal}{limit}"),
+        Text.assemble((answer.instance, "bold"), f": moves to {_GOALS.get(answer.goal, answer.goal)}{limit}"),
         Text(", ".join(effects), style="bold green" if best.proven else "bold"),
         Text(f"{proof}, {effort}"),
     ]

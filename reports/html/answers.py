@@ -7,22 +7,26 @@ the best value that any plan could have.
 
 from __future__ import annotations
 
+import shlex
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
+from rich.console import Group
+
 from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import next_command
-from ..rounds.comparison import comparison_conclusion
+from ..rounds.comparison import comparison_conclusion, running_section
 from ..rounds.conditions import condition_text
 from ..rounds.plan import inadmissible_text, summary, verdict, without_violations_lines
 from ..rounds.upgrade import upgrade_conclusion
 from ..terminal.text import listed, without_node_counts
 from ..terminal.workloads import by_workload
-from .tables import Table
+from .tables import Table, blocks
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ...models.pending import PendingCause
     from ...models.plan import CompositePlacement, Placement, Plan, Tier, Upgrade
     from .reading import Rounds
 
@@ -57,14 +61,33 @@ def conclusion(rounds: Rounds) -> str:
     return "" if rounds.comparison is None else comparison_conclusion(rounds.comparison)
 
 
-def cause_tables(plans: Mapping[str, Plan]) -> list[Table]:
-    """Return the root causes of each plan that has any."""
+def running_tables(rounds: Rounds) -> list[Table]:
+    """Return a comparison's table of running pods by priority."""
+    if not (rounds.comparison and rounds.comparison.running):
+        return []
+    return [part for part in blocks(Group(*running_section(rounds.comparison))) if isinstance(part, Table)]
+
+
+def source_of(instance: str) -> str:
+    """Return the arguments that load a result's instance; empty if it came from standard input."""
+    kind, _, context = instance.partition(":")
+    if kind == "live":
+        return shlex.join(["--live", *(["--context", context] if context else [])])
+    return "" if instance == "-" else shlex.quote(instance)
+
+
+def cause_tables(plans: Mapping[str, Plan], source: str = "") -> list[Table]:
+    """Return the root causes of each plan that has any, with commands if `source` names the input."""
+
+    def command(cause: PendingCause) -> str:
+        return next_command(cause, source, comparing=len(plans) > 1) if source else ""
+
     return [
         Table(
             "Why pods stay pending" if len(plans) == 1 else f"Why {name} leaves pods pending",
             ("pods", "cause", "workloads", "next command"),
             [
-                (str(len(cause.pods)), cause.text, listed(by_workload(cause.pods), 4), next_command(cause))
+                (str(len(cause.pods)), cause.text, listed(by_workload(cause.pods), 4), command(cause))
                 for cause in plan.pending_causes
             ],
             numeric_columns=(0,),

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import shlex
 from functools import cache
 from importlib.resources import files
 from itertools import groupby
@@ -18,6 +19,8 @@ import orjson
 from markupsafe import Markup
 
 from ... import __version__
+from ..changes.execution import TO_APPLY
+from ..rounds.comparison import running_totals
 from ..simulation import outcome_rows
 from ..studies.summary import conclusion as study_conclusion
 from ..studies.tables import conclusion as statistics_conclusion
@@ -28,7 +31,9 @@ from .answers import (
     evictions,
     headlines,
     other_decisions,
+    running_tables,
     search_progress,
+    source_of,
     tier_rows,
     unscheduled_groups,
 )
@@ -68,6 +73,7 @@ def round_page(
     solved: Mapping[str, SolvedRound] | None = None,
     key: str | None = None,
     whys: Mapping[str, str] | None = None,
+    source: str = "",
 ) -> str:
     """Return the page of one round's plans.
 
@@ -81,6 +87,8 @@ def round_page(
         The node label whose values are the racks.
     whys : mapping of str, optional
         The `explain --why` headline of each pod (`whys.read_whys`).
+    source : str, optional
+        The arguments that load the instance in suggested commands; by default its recorded name.
     """
     plans = rounds.plans
     data: dict[str, Any] = {
@@ -95,7 +103,8 @@ def round_page(
         "title": rounds.instance,
         "headlines": headlines(rounds),
         "conclusion": conclusion(rounds),
-        "causes": cause_tables(plans),
+        "running": running_totals(rounds.comparison) if rounds.comparison else [],
+        "tables": [*running_tables(rounds), *cause_tables(plans, source or source_of(rounds.instance))],
         "tiers": tier_rows(rounds),
         "notes": rounds.notes,
     }
@@ -125,9 +134,13 @@ def round_page(
     )
 
 
-def changes_page(answer: ChangeAnswer, snapshot: Snapshot | None = None) -> str:
-    """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer."""
+def changes_page(answer: ChangeAnswer, snapshot: Snapshot | None = None, file: str = "-") -> str:
+    """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer in `file`."""
     (title, *lines), body = headline_and_blocks(answer, snapshot)
+    how = "pipe this answer into" if file == "-" else "run"
+    apply = f"To apply, {how}: kubestow apply-plan {shlex.quote(file)} -o script"
+    lines = [apply if line.startswith(TO_APPLY) else line for line in lines]
+    body = [apply if isinstance(block, str) and block.startswith(TO_APPLY) else block for block in body]
     # The lines are the terminal report's. There, a drain's are labelled "kubestow:" and "name order:".
     conclusion_line = lines[0].removeprefix("kubestow:").strip() if lines else ""
     details = [line.replace("name order:", "Baseline (drain in name order):") for line in lines[1:]]

@@ -102,6 +102,12 @@ function table(container, columns, nothing) {
       ),
     );
     body.append(...made);
+    heads.forEach((heading, k) => {
+      // A column that is empty in the rows so far leaves its width to the others.
+      const cells = [...body.children].map((row) => row.children[k]);
+      const unused = cells.every((cell) => !cell.textContent && !cell.children.length);
+      for (const cell of [heading, ...cells]) cell.hidden = unused;
+    });
     shown += made.length;
     more.hidden = shown >= rows.length;
     more.textContent = `Show ${Math.min(PAGE, rows.length - shown)} more of ${rows.length - shown}`;

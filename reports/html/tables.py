@@ -26,6 +26,10 @@ class Table:
     rows: Sequence[Sequence[str]]
     numeric_columns: Collection[int] = ()
 
+    def filled_columns(self) -> list[int]:
+        """Return the indices of the columns that are not empty in every row."""
+        return [k for k in range(len(self.columns)) if any(row[k] for row in self.rows)]
+
 
 def blocks(report: RenderableType) -> Iterator[Table | str]:
     """Yield a report's tables, with every row, and its non-empty lines."""

@@ -22,12 +22,15 @@ from .plan import describe_limits, summary, verdict, without_violations_lines
 
 
 def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
-    """Return both summaries, the conclusion, the tiers and the pods that differ."""
+    """Return the conclusion, both summaries, the tiers and the pods that differ."""
     optimal, greedy, no_evictions = comparison.optimal, comparison.greedy, comparison.without_evictions
+    # The question of --reschedule is what it gains, not how greedy does.
+    findings = given_findings(comparison)
+    findings.insert(len(findings) if comparison.hindsight else 0, comparison_conclusion(comparison))
     parts: list[RenderableType] = [
-        Text(optimal.instance, style="bold"),
+        Text(f"{optimal.instance}: {findings[0]}", style="bold"),
         Text(f"  optimal: {summary(optimal)} ({verdict(optimal)})"),
-        Text(f"  greedy:  {summary(greedy)}"),
+        Text(f"  greedy:  {summary(greedy)} (kube-scheduler's algorithm)"),
     ]
     if comparison.given:
         parts.append(Text(f"  {given_label(comparison)}:   {summary(comparison.given)}"))
@@ -37,13 +40,10 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
     if optimal.limits is not None:
         parts.append(Text(f"  eviction limits: {describe_limits(optimal.limits)}"))
     parts += [
+        *(Text(f"  {line}") for line in running_totals(comparison)),
         *view.filter_note,
-        Text(""),
-        *(Text(line, style="bold") for line in given_findings(comparison)),
-        Text(
-            comparison_conclusion(comparison), style="bold" if comparison.first_difference else "bold green"
-        ),
-        *map(Text, move_advice(comparison)),
+        *(Text(line, style="bold") for line in findings[1:]),
+        *(Text(line, no_wrap=True, overflow="ignore") for line in move_advice(comparison, view.source)),
         *(Text(line, "yellow") for line in without_violations_lines(optimal)),
     ]
     if not greedy.stats.admissible:
@@ -56,11 +56,36 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         )
     return Group(
         *parts,
+        *running_section(comparison),
         *_causes(comparison, view),
         *_tiers(comparison),
         *_soft_constraints(comparison),
         *_pods(comparison, view),
         *_without_evictions(comparison, view),
+    )
+
+
+def running_totals(comparison: Comparison) -> list[str]:
+    """Return a line with the net effect of placements and evictions, if the plans differ in a tier."""
+    if not (comparison.running and comparison.first_difference):
+        return []
+    optimal = sum(row.optimal for row in comparison.running)
+    greedy = sum(row.greedy for row in comparison.running)
+    return [f"pods running afterwards: optimal {optimal}, greedy {greedy}"]
+
+
+def running_section(comparison: Comparison) -> list[RenderableType]:
+    """Return the table of running pods by priority."""
+    rows = [
+        (
+            *map(str, (row.priority, row.before, row.optimal, row.greedy)),
+            f"{row.optimal - row.greedy:+}" if row.optimal != row.greedy else "0",
+        )
+        for row in comparison.running
+    ]
+    columns = ("priority", "before", "optimal", "greedy", "gain")
+    return section(
+        "Running pods by priority", columns, rows, right_aligned=range(5), plural_noun="priorities"
     )
 
 
@@ -84,7 +109,9 @@ def comparison_conclusion(comparison: Comparison) -> str:
             return "No plan beats greedy's outcome in any tier."
         if comparison.optimal.status == "OPTIMAL":
             return "Greedy is optimal here: no plan is better in any tier."
-        return "Equal in every tier so far; unproven tiers may still improve."
+        return "No plan better than greedy's was found in the time limit; one may exist."
+    if (tier.greedy > tier.optimal) == (tier.sense == "max"):  # only an inadmissible outcome can be ahead
+        return f"Greedy is ahead in {tier.name}, {tier.greedy} against {tier.optimal}, but is not admissible."
     match = tier_names.LEVEL_TIER_PATTERN.fullmatch(tier.name)  # such as evicted[priority=100,victim=0]
     if match is None:
         return _preference_conclusion(tier)
@@ -116,7 +143,7 @@ def _preference_conclusion(tier: ComparedTier) -> str:
         tier_names.FALLBACK: "Greedy violates fallback constraints by a skew of",
         tier_names.FIRST_AVAILABLE: "Greedy's device choices are further from first choice:",
         tier_names.DESIRED_COUNT: "Greedy leaves less capacity for the groups' desiredCount:",
-    }.get(tier.name, f"Both place the same pods, but differ in the preference '{tier.name}':")
+    }.get(tier.name, f"Greedy is behind in '{tier.name}':")
     return f"{description} {tier.greedy} against {tier.optimal}."
 
 
@@ -248,15 +275,15 @@ def given_findings(comparison: Comparison) -> list[str]:
     ]
 
 
-def move_advice(comparison: Comparison) -> list[str]:
+def move_advice(comparison: Comparison, source: str = "INSTANCE") -> list[str]:
     """Return lines that suggest moving running pods, if no plan places any pending pod."""
     best = comparison.optimal
     if comparison.given or best.placed() or not best.unschedulable:
         return []
     return [
         "No pending pod is placed while the running pods stay where they are.",
-        "  kubestow compare --reschedule    scores today's placement",
-        "  kubestow rebalance --goal admit  finds moves that admit pending pods",
+        f"  to score today's placement: kubestow compare {source} --reschedule",
+        f"  to admit pods by moving others: kubestow rebalance {source} --goal admit",
     ]
 
 

@@ -67,7 +67,7 @@ def verdict(plan: Plan) -> str:
     """Return the proof status in one line."""
     seconds = f"{plan.stats.wall_seconds:.1f} s"
     if plan.scheduler == "greedy":
-        return f"greedy, {seconds}"
+        return f"greedy (kube-scheduler's algorithm), {seconds}"
     if plan.status == "OPTIMAL" and not (plan.placed() or plan.unschedulable):
         return f"no pod to schedule, {seconds}"
     if plan.status == "OPTIMAL":

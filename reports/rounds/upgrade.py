@@ -27,12 +27,10 @@ def upgrade_report(upgrade: Upgrade, view: View = EVERYTHING) -> RenderableType:
     """Return both summaries, the conclusion, the tiers and the pods that differ."""
     old, new = f"kube-scheduler {upgrade.kube_version}", f"kube-scheduler {upgrade.against}"
     parts: list[RenderableType] = [
-        Text(upgrade.before.instance, style="bold"),
+        Text(f"{upgrade.before.instance}: {upgrade_conclusion(upgrade)}", style="bold"),
         Text(f"  {old}: {summary(upgrade.before)}"),
         Text(f"  {new}: {summary(upgrade.after)}"),
         *view.filter_note,
-        Text(""),
-        Text(upgrade_conclusion(upgrade), style="bold"),
     ]
     return Group(*parts, *_tiers(upgrade), *_pods(upgrade, view))
 

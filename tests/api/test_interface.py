@@ -72,7 +72,7 @@ def test_comparison_has_both_plans(comparison):
 
 
 def test_result_prints_like_command_output(comparison):
-    assert str(comparison).startswith("cluster\n  optimal: 3 of 4 pods scheduled")
+    assert str(comparison).splitlines()[1].startswith("  optimal: 3 of 4 pods scheduled")
     assert repr(comparison.optimal) == str(comparison.optimal)
 
 

@@ -54,13 +54,13 @@ def test_table_shows_optimal_and_greedy_counts(run_fit):
     assert [line for line in lines[:9] if line] == [
         lines[0],
         "  most:   2 copies, proven",
-        "  greedy: 2 copies",
+        "  greedy: 2 copies (kube-scheduler's algorithm)",
         "New pods per node",
         "  node   most   greedy",
         "  ────────────────────",
         "  a         2        2",
     ]
-    assert lines[0].endswith("/cluster: copies of default/x (1 pod)")
+    assert lines[0].endswith("/cluster: further copies of default/x that fit")
     assert any("0/2 nodes are available: 2 Insufficient cpu." in line for line in lines)
 
 
@@ -73,7 +73,7 @@ def test_evictions_are_named(run_fit):
 @pytest.mark.parametrize("name", ["v", "default/v"])
 def test_running_pod_can_be_template(name, run_fit):
     text = run_fit(name).stdout
-    assert "copies of default/v (1 pod)" in text
+    assert "copies of default/v that fit" in text
     assert "most:   2 copies, proven" in text
 
 
@@ -82,7 +82,7 @@ def test_count_option_caps_copies(run_fit):
 
 
 def test_gang_counts_as_one_copy(run_fit):
-    assert "copies of default/g (2 pods each)" in run_fit("@gang").stdout
+    assert "copies of default/g that fit (2 pods each)" in run_fit("@gang").stdout
 
 
 def test_document_has_every_field(run_fit):

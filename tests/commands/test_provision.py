@@ -31,7 +31,7 @@ def run(tmp_path):
 
 def test_table_shows_purchase(run):
     text = run().stdout
-    assert "2 nodes for 4: 4 pending pods placed, 0 left, proven" in text
+    assert "2 nodes at a total price of 4: 4 pending pods placed, 0 still pending, proven" in text
     assert "n-new-2" in text
 
 
@@ -48,7 +48,7 @@ def test_pods_outside_queue_count_as_left(run, spec, reason):
     file = run.folder / "cluster"
     file.write_text(f"{file.read_text()}\n---\n{json.dumps(extra)}")
     text = run().stdout
-    assert "2 nodes for 4: 4 pending pods placed, 1 left" in text
+    assert "4 pending pods placed, 1 still pending" in text
     assert f"no node is bought for pods {reason}: default/extra" in text
     assert json.loads(run("--consolidate", "-o", "json").stdout)["waiting"] == ["default/extra"]
 
@@ -106,7 +106,7 @@ def test_consolidation_reports_and_writes_added_and_removed_nodes(tmp_path):
     arguments = [*CONSOLIDATE, "--group-label", "pool", "--write-changes", changes]
     result = CliRunner().invoke(main, arguments)
     assert result.exit_code == 0, result.output
-    assert "0.48 instead of 0.91 for 3 priced nodes, proven" in result.stdout
+    assert "falls from 0.91 to 0.48 (3 priced nodes today), proven" in result.stdout
     assert "2 nodes bought, then 4 moves" in result.stdout
     scenario = ["what-if", "provision-consolidate", "--scenario", changes, "-o", "json"]
     [after] = json.loads(CliRunner().invoke(main, scenario).stdout)["scenarios"]
@@ -148,6 +148,6 @@ def test_report_and_changes_use_kube_scheduler_purchase(run):
     pods = pod("a").req(cpu="1").times(2), pod("b").req(cpu="2")
     (run.folder / "cluster").write_text(manifest(cluster(*pods)))
     lines = run("--write-changes", "@buy.yaml").stdout.splitlines()
-    assert lines[1].strip() == "3 nodes for 6: kube-scheduler places 3 pending pods"
-    assert lines[2].strip().startswith("with steering, 2 nodes for 4: 3 pending pods placed")
+    assert lines[1].strip() == "buy 3 nodes at a total price of 6: kube-scheduler then places 3 pending pods"
+    assert "steer pods to planned nodes, 2 nodes at a total price of 4 would do for 3 pods" in lines[2]
     assert "count: 3" in (run.folder / "buy.yaml").read_text()

@@ -26,7 +26,7 @@ def document(*arguments):
 
 def test_tables_show_gain_and_moves():
     lines = run(HALF, "--goal", "free-nodes", "--frontier").stdout.splitlines()
-    assert lines[:2] == ["rebalance-half-used: free-nodes", "2 moves in 1 batch, 2 nodes emptied"]
+    assert lines[:2] == ["rebalance-half-used: moves to empty nodes", "2 moves in 1 batch, 2 nodes emptied"]
     assert lines[2].startswith("proven optimal, ")
     assert lines[2].endswith(" s, replayed in 6 steps")
     assert [

@@ -55,7 +55,7 @@ def move_row(pod, *, batch, source, target=""):
         (
             f"{BUY} provision-third-zone",
             [
-                "4 nodes for 0.76",
+                "4 nodes at a total price of 0.76",
                 pool_row("medium", "c", nodes_before=0, nodes_after=1, pods_before=0, pods_after=2),
             ],
         ),

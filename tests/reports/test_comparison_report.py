@@ -60,11 +60,9 @@ STRANDED = comparison(
 )
 
 REPORT = """\
-dump.yaml
+dump.yaml: Greedy strands 2 pods of priority 100 that can run: shop/web-1, shop/web-2.
   optimal: 4 of 4 pods scheduled, 0 evictions, 0 PDB violations (proven optimal, 1.3 s)
-  greedy:  2 of 4 pods scheduled, 1 eviction, 1 PDB violation
-
-Greedy strands 2 pods of priority 100 that can run: shop/web-1, shop/web-2.
+  greedy:  2 of 4 pods scheduled, 1 eviction, 1 PDB violation (kube-scheduler's algorithm)
 
 Tiers, most important first
   tier                             optimal   bound   greedy
@@ -108,7 +106,7 @@ def test_comparison_report_matches_expected_text():
         (tier("desiredCount", 0, 1, "min"),
          "Greedy leaves less capacity for the groups' desiredCount: 1 against 0."),
         (tier("pack", 3, 5, "min"),
-         "Both place the same pods, but differ in the preference 'pack': 5 against 3."),
+         "Greedy is behind in 'pack': 5 against 3."),
     ],
 )  # fmt: skip
 def test_conclusion_describes_first_difference(first, sentence):
@@ -122,7 +120,10 @@ def test_equal_and_proven_means_that_greedy_is_optimal():
 
 def test_equal_and_not_proven_claims_nothing():
     result = comparison([tier("scheduled[priority=0]", 3, 3, proven=False)], optimal={"status": "FEASIBLE"})
-    assert comparison_conclusion(result) == "Equal in every tier so far; unproven tiers may still improve."
+    assert (
+        comparison_conclusion(result)
+        == "No plan better than greedy's was found in the time limit; one may exist."
+    )
     assert "5 (open)" in report(result)
 
 

@@ -106,7 +106,7 @@ def test_tier_without_bound_says_so():
 
 def test_greedy_report_claims_no_proof():
     text = report(scheduler="greedy", status="FEASIBLE", stats=PLAN["stats"] | {"verified": False})
-    assert text.splitlines()[1] == "greedy, 0.4 s"
+    assert text.splitlines()[1] == "greedy (kube-scheduler's algorithm), 0.4 s"
 
 
 def test_inadmissible_outcome_is_explained():

@@ -20,18 +20,14 @@ P = pod("p").req(cpu="2", memory="1Gi").priority(10)
 Q = pod("q").req(cpu="8").priority(5).select({"kubernetes.io/hostname": "b"})
 
 NOTHING = """\
-test
+test: The upgrade changes nothing here: every pod has the same outcome.
   kube-scheduler 1.34: 0 of 0 pods scheduled, 0 evictions, 0 PDB violations
   kube-scheduler 1.36: 0 of 0 pods scheduled, 0 evictions, 0 PDB violations
-
-The upgrade changes nothing here: every pod has the same outcome.
 """
 EVICTED = """\
-test
+test: After the upgrade 1 pod would move, 1 pod would be evicted.
   kube-scheduler 1.34: 2 of 2 pods scheduled, 0 evictions, 0 PDB violations
   kube-scheduler 1.36: 2 of 2 pods scheduled, 1 eviction, 0 PDB violations
-
-After the upgrade 1 pod would move, 1 pod would be evicted.
 
 Tiers, most important first
   tier                           1.34   1.36

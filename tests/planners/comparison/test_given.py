@@ -107,8 +107,8 @@ def test_a_missing_pod_is_a_victim_only_with_a_preemptor():
 
 
 def test_reschedule_reports_pods_that_could_run(compare):
-    assert "compare --reschedule" in compare(AFTER).stdout
-    assert "1 pending pod could run: default/z" in compare(AFTER, "--reschedule").stdout
+    assert "c.yaml --reschedule" in compare(AFTER).stdout
+    assert "1 pending pod could run: default/z" in " ".join(compare(AFTER, "--reschedule").stdout.split())
     daemons = [ks.pod(f"d{n}").owned("DaemonSet/d").on(n) for n in "ab"]
     cluster = ks.cluster(NODES, daemons, P.on("a"), Q.on("b"), BIG)
     document = json.loads(compare(cluster, "--reschedule", "-lapp=q", "-ojson").stdout)

@@ -469,3 +469,12 @@ def test_drain_page_fits_phone_and_keeps_names_as_text(browser, tmp_path):
     with open_page(browser, file, viewport=PHONE) as page:
         assert HOSTILE in page.get_by_label("Moves by batch").inner_text()
         assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+
+
+def test_column_is_hidden_while_it_is_empty(browser, page_file):
+    with open_page(browser, page_file, "#q=pod:big") as page:
+        headings = page.locator("#pods thead th:visible")
+        assert not {"group", "before"} & set(headings.all_inner_texts())
+        page.click("#clear")
+        wait_for_render(page)
+        assert {"group", "before"} <= set(headings.all_inner_texts())

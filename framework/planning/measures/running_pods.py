@@ -1,0 +1,26 @@
+"""Count the pods that run after two plans, which placements and evictions decide together."""
+
+from collections import Counter
+from collections.abc import Iterable
+
+from ....models.plan import Plan, RunningPods
+from ...index.cluster import Cluster
+
+
+def running_pods(cluster: Cluster, optimal: Plan, greedy: Plan) -> tuple[RunningPods, ...]:
+    """Return the counts of each priority, highest first. Terminating pods do not count."""
+    priorities = {info.key: info.priority for info in cluster.pods if not info.terminating}
+    bound = {cluster.pods[i].key for i in cluster.bound}
+
+    def counts(keys: Iterable[str]) -> Counter[int]:
+        return Counter(priorities[key] for key in keys if key in priorities)
+
+    before = counts(bound)
+    best, baseline = (
+        counts(bound.union(plan.placed()) - {item.pod for item in plan.evictions})
+        for plan in (optimal, greedy)
+    )
+    return tuple(
+        RunningPods(priority=p, before=before[p], optimal=best[p], greedy=baseline[p])
+        for p in sorted(set(priorities.values()), reverse=True)
+    )
