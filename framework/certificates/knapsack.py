@@ -105,9 +105,9 @@ class _LinearBound:
 
     def __init__(self, profit: Ints, size: Ints, copies: Ints) -> None:
         # Append an item without profit, which `critical_item` returns if all real items fit.
-        self.profit, self.size = np.append(profit, 0), np.append(size, 1)
-        self._profit_before = np.append(0, np.cumsum(profit * copies))
-        self._size_before = np.append(0, np.cumsum(size * copies))
+        self.profit, self.size = np.concatenate((profit, [0])), np.concatenate((size, [1]))
+        self._profit_before = np.concatenate(([0], profit * copies)).cumsum()
+        self._size_before = np.concatenate(([0], size * copies)).cumsum()
 
     def critical_item(self, capacity: Ints) -> Ints:
         """Return the first item that does not fit completely, for each capacity."""
@@ -288,13 +288,13 @@ class Knapsack:
             feasible = _is_feasible(extended, parts)
             if not feasible.any():
                 continue
-            states = np.hstack((states, extended[:, feasible]))
-            profits = np.append(profits, profits[feasible] + gain)
-            states[last_step_of_entry <= step] = 0
+            states = np.concatenate((states, extended[:, feasible]), axis=1)
+            profits = np.concatenate((profits, profits[feasible] + gain))
             threshold = max(threshold, int(profits.max()))
             bounds = profits + linear.from_item(step + 1, self._surrogate(states[parts.capacity].T))
-            retained = np.flatnonzero(bounds > threshold)
+            (retained,) = (bounds > threshold).nonzero()
             if len(retained) > _MIN_STATES_FOR_DOMINANCE:
+                states[last_step_of_entry <= step] = 0
                 retained = retained[_undominated(states[:, retained], profits[retained])]
             if len(retained) > width:
                 retained = retained[np.argsort(-bounds[retained], kind="stable")]

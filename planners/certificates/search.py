@@ -16,6 +16,7 @@ cut's *priority* adds a fixed number of units, the *slope*. Pods of lower priori
 from __future__ import annotations
 
 import math
+from collections import Counter
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -39,6 +40,7 @@ if TYPE_CHECKING:
 
 _MAX_CASES: Final = 64
 _CUT_ROUNDS: Final = 8
+_STALLED_CUT_ROUNDS: Final = 3
 # The slopes that are tried, times `SCALE` = 120. For example, 60 credits half a unit for each eviction.
 _SLOPES: Final = (0, 5, 10, 12, 15, 20, 24, 30, 40, 60, 80, 120, 240, 480, 960)
 # The effort of the search for cuts. For each pool, the lowest few priorities of victims are tried.
@@ -102,13 +104,16 @@ class BranchAndBound:
         if case := self._case(given, duals={}):
             return [case]
         is_root = not given
+        objectives: Counter[float] = Counter()
         for _ in range(_CUT_ROUNDS):
             if (solved := self._solve(given)) is None:
                 return []
             values, duals = solved
             if case := self._case(given, duals):
                 return [case]
-            cuts = dict(self._cuts(values)) if is_root else {}
+            objectives[round(sum(values[x] * a for x, a in self._model.costs[self._tier].items()), 3)] += 1
+            has_stalled = max(objectives.values()) > _STALLED_CUT_ROUNDS
+            cuts = dict(self._cuts(values)) if is_root and not has_stalled else {}
             if not cuts:
                 break
             self._rows |= cuts

@@ -211,6 +211,14 @@ class NodeRelaxation:
                     self._capacity_prices[len(given)] = prices
         return True
 
+    def falls_short(self, given: Sequence[int], cost: int) -> bool:
+        """Whether the pattern form has a solution so much below a cost that its bound will not reach that."""
+        master = search.patterns if (search := self._searches.get(len(given))) else None
+        step = int(self.program.tier_granularity[len(given) + 1])
+        return bool(
+            master and master.given == tuple(given) and master.objective < cost - step * (1 - _TOLERANCE)
+        )
+
     def can_dive(self, given: Sequence[int], cost: int) -> bool:
         """Whether a tier's pattern form is solved well enough to guide a dive."""
         search = self._searches.get(len(given))

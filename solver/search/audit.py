@@ -39,7 +39,7 @@ _MAX_WORK: Final = 6.0
 # The share of the allowance for tiers below an open one, whose checks a better plan makes obsolete.
 _PROVISIONAL_SHARE: Final = 0.15
 # The shares of what is left for one verification, and for one search for dual values or a better plan.
-_VERIFYING_SHARE: Final = 0.7
+_VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
 # The seconds per pod to build the verifier's rows, which cannot be interrupted.
 _SECONDS_PER_POD: Final = 3e-5
@@ -158,7 +158,10 @@ class Audit:
         if (relaxation := self.relaxation) is not None:
             with self.spending(_SEARCHING_SHARE) as deadline:
                 *costs, target = costs_in(relaxation, tier, above)
-                relaxation.improve(costs, target, assignment_of(relaxation.model, incumbent.best), deadline)
+                if not relaxation.falls_short(costs, target):
+                    relaxation.improve(
+                        costs, target, assignment_of(relaxation.model, incumbent.best), deadline
+                    )
 
 
 def _is_in_doubt(state: SearchState, tier: int) -> bool:
