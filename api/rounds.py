@@ -372,8 +372,7 @@ def explain(
     if document["node"] is None:
         missing = missing_kinds_for_pod(snapshot, document["pod"])
         document["causes"] = [{"kind": "missingKind", "text": line} for line in missing] + document["causes"]
-    preemptions = (node.get("preemption") or {} for node in document["nodes"])
-    victims = (victim["pod"] for each in preemptions if each.get("chosen") for victim in each["victims"])
+    victims = document.get("victims", ())
     conditions = conditions_on(
         snapshot, {document["pod"]}, placed=document["node"] is not None, victims=victims
     )

@@ -81,6 +81,7 @@ class _Turn:
     group: str = ""
     placement: str = ""
     before_group: State | None = None
+    group_victims: tuple[int, ...] = ()
 
 
 def explain(
@@ -226,7 +227,12 @@ def _turn(cluster: Cluster, i: int, *, alone: bool) -> _Turn:
                 if i in unit.pending:
                     for member in group.members(state, pdb_tracker):
                         if member.cycle.pod == i:
-                            return replace(_turn_of_member(state, member, pdb_tracker), before_group=before)
+                            victims = tuple(j for j, _ in group.evictions())
+                            return replace(
+                                _turn_of_member(state, member, pdb_tracker),
+                                before_group=before,
+                                group_victims=victims,
+                            )
                 group.apply_to(state, pdb_tracker)
             elif unit == i:
                 break
@@ -249,12 +255,14 @@ def _turn_of_member(state: State, member: MemberOutcome, pdb_tracker: PdbTracker
 
 def _outcome(cluster: Cluster, turn: _Turn) -> dict[str, Any]:
     cycle = turn.cycle
+    victims = [cluster.pods[j].key for j in turn.group_victims or cycle.victims]
     return {
         "result": cycle.outcome,
         "node": cluster.node_names[cycle.node] if cycle.node >= 0 else None,
         "message": turn.message,
         **({"podGroup": turn.group} if turn.group else {}),
         **({"placement": turn.placement} if turn.placement else {}),
+        **({"victims": victims} if victims else {}),
     }
 
 

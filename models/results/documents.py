@@ -185,6 +185,7 @@ class Explanation(DocumentModel):
     pod_group: str | None = None
     placement: str | None = None
     root_cause: dict[str, str] | None = None  # the `kind` and `text` of a `PendingCause`
+    victims: list[str] | None = None  # preempted for the pod or its group
     causes: list[dict[str, Any]]
     nodes: list[ExplainedNode]
 

@@ -300,4 +300,9 @@ def test_rule_of_a_gangs_victim_is_a_condition(version):
     new = kubestow.pod("new").req(cpu="1").priority(5).member("g").times(2)
     group = kubestow.group("g", gang=2, priority=5)
     cluster = kubestow.cluster(kubestow.node("n", cpu="2"), old, group, new, kube_version=version)
-    assert [item.pods for item in kubestow.trace(cluster).conditions] == [("default/old",)]
+    for result in (
+        kubestow.trace(cluster),
+        kubestow.explain(cluster, "new-0"),
+        kubestow.explain(cluster, "new-1"),
+    ):
+        assert [item.pods for item in result.conditions] == [("default/old",)]
