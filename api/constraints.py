@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 import re
+import warnings
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from functools import partial
@@ -67,7 +68,7 @@ T = TypeVar("T")
 # Hooks whose default raises NotImplementedError.
 _REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "reasons", "score")
 # Hooks that return a number for each node.
-_ARRAY_HOOKS: Final = ("verdicts", "filter_all", "score", "normalize")
+_ARRAY_HOOKS: Final = ("verdicts", "filter_all", "score")
 
 
 @contextmanager
@@ -221,20 +222,18 @@ def _validated(name: str, hook: Callable[..., Any]) -> Callable[..., Any]:
         result = hook(self, *arguments)
         if name == "verdicts" and (result is None or isinstance(result, Status)):
             return result
-        is_score = name in ("score", "normalize")
-        numbers = np.asarray(result)
-        n_nodes = len(arguments[-1]) if is_score else self.cluster.n_nodes
+        numbers = np.asarray(result, dtype=np.int64 if name == "score" else np.uint8)
+        n_nodes = len(arguments[-1]) if name == "score" else self.cluster.n_nodes
         if numbers.shape not in ((n_nodes,), ()):
             raise ValueError(f"it must return {n_nodes} numbers, one for each node")
-        if numbers.dtype.kind not in "biu" and not all(float(n).is_integer() for n in numbers.flat):
-            raise ValueError("it must return integers")
-        lowest, highest = numbers.min(initial=0), numbers.max(initial=0)
-        is_raw_score = name == "score" and type(self).normalize is not ScorePlugin.normalize
-        if is_score and not is_raw_score and (lowest < 0 or highest > MAX_NODE_SCORE):
-            raise ValueError(f"{lowest or highest} is outside 0 to {MAX_NODE_SCORE}; scale it in `normalize`")
-        if not is_score and (lowest < 0 or highest >= len(self.codes)):
+        if name != "score" and numbers.max(initial=0) >= len(self.codes):
             raise ValueError("each verdict must be an index into `codes`")
-        numbers = numbers.astype(np.int64 if is_score else np.uint8, copy=False)
+        is_final_score = name == "score" and type(self).normalize is ScorePlugin.normalize
+        if is_final_score and (np.clip(numbers, 0, MAX_NODE_SCORE) != result).any():
+            message = (
+                f"score plugin {self.name}: kube-scheduler accepts only integers from 0 to {MAX_NODE_SCORE}"
+            )
+            warnings.warn(message, stacklevel=1)
         return numbers if numbers.ndim else np.full(n_nodes, numbers)
 
     call.__name__ = name

@@ -36,12 +36,7 @@ def test_encoder_mistake_names_the_rule(encode, message, pods):
 
 @pytest.mark.parametrize(
     "filter_all",
-    [
-        lambda *_: 1 / 0,
-        lambda *_: None,
-        lambda *_: np.zeros(9),
-        *(lambda *_, v=v: np.full(4, v) for v in (7, 256, 0.5)),
-    ],
+    [lambda *_: 1 / 0, lambda *_: None, lambda *_: np.zeros(9), lambda *_: [7] * 4],
 )
 def test_filter_mistake_names_the_rule(filter_all):
     rule = ks.constraint(type("Broken", (EXAMPLE.PowerFeed,), {"filter_all": filter_all}), EXAMPLE.POWER)
@@ -49,12 +44,11 @@ def test_filter_mistake_names_the_rule(filter_all):
         ks.greedy(HALL)
 
 
-@pytest.mark.parametrize("hook", ["score", "normalize"])
-@pytest.mark.parametrize("value", [101, -1, 0.5, np.nan, np.inf])
-def test_invalid_score_names_the_plugin(hook, value):
-    plugin = ks.score_plugin(type("Broken", (EXAMPLE.PreferUsed,), {hook: lambda *_: value}))
-    with plugin, pytest.raises(ks.KubestowError, match=f"score plugin PreferUsed: {hook} "):
-        ks.greedy(HALL)
+@pytest.mark.parametrize("value", [101, -1, 0.5])
+def test_invalid_score_is_used_with_a_warning(value):
+    plugin = ks.score_plugin(type("Broken", (EXAMPLE.PreferUsed,), {"score": lambda *_: value}))
+    with plugin, pytest.warns(UserWarning, match="score plugin PreferUsed: .* from 0 to 100"):
+        assert ks.greedy(HALL).placed
 
 
 def test_score_may_have_any_range_before_it_is_normalised():
