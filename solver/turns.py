@@ -11,7 +11,6 @@ the costs of the higher tiers restores it.
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -21,11 +20,11 @@ if TYPE_CHECKING:
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
 _NEARLY_CLOSED_GAP: Final = 0.01
 
-# The share of the remaining time for which a tier may keep the focus, and the same if it is nearly closed.
-_FOCUS_SHARE: Final = 0.5
-_SHARE_IF_NEARLY_CLOSED: Final = 0.33
-# The share of that time without a gain after which it loses the focus.
-_PATIENCE: Final = 0.4
+# The share of the remaining time for which a tier may keep the focus.
+_FOCUS_SHARE: Final = 0.55
+# The share of that time without a gain after which it loses the focus, and the same if it is nearly closed.
+_PATIENCE: Final = 0.36
+_PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
 # It first gets this many turns, so that several methods can try.
 _MIN_TURNS: Final = 3
 
@@ -90,8 +89,8 @@ class Focus:
 
     def __init__(self) -> None:
         self.tier = -1
-        self.ends_at = -math.inf
-        self._started_at = self._gained_at = 0.0
+        self.patience = 0.0  # the seconds without a gain after which it has stalled
+        self._started_at = self._ends_at = self._gained_at = 0.0
         self._costs: Sequence[int] = ()
         self._gap = 0
         self.turns_since_gain = 0
@@ -108,11 +107,12 @@ class Focus:
             self.tier = (reopened or [k for k in tiers if k > self.tier] or tiers)[0]
             self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
         self._costs, self._gap = costs, gaps[self.tier]
+        seconds = _FOCUS_SHARE * (end - self._started_at)
         is_nearly_closed = self._gap <= max(1, _NEARLY_CLOSED_GAP * abs(costs[self.tier]))
-        share = _SHARE_IF_NEARLY_CLOSED if is_nearly_closed else _FOCUS_SHARE
-        self.ends_at = self._started_at + share * (end - self._started_at)
+        self.patience = seconds * (_PATIENCE_IF_NEARLY_CLOSED if is_nearly_closed else _PATIENCE)
+        self._ends_at = self._started_at + seconds
         return sorted(tiers, key=lambda k: (k < self.tier, k))
 
     def _is_over(self, now: float) -> bool:
-        has_stalled = now - self._gained_at >= _PATIENCE * (self.ends_at - self._started_at)
-        return now >= self.ends_at or (has_stalled and self.turns_since_gain >= _MIN_TURNS)
+        has_stalled = now - self._gained_at >= self.patience and self.turns_since_gain >= _MIN_TURNS
+        return has_stalled or now >= self._ends_at

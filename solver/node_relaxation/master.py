@@ -319,23 +319,24 @@ class Master:
         prices[:, program.dimensions[in_model]] = by_type[:, in_model]
         return prices[program.type_of_node]
 
-    def copy_for_dive(self) -> Master:
-        """Return a copy on which a dive may call `fix`.
+    def copy(self) -> Master:
+        """Return a master that shares only the program with this one, so that another thread can use it."""
+        other = copy(self)
+        other.row_limits, other.multiplicity = self.row_limits.copy(), self.multiplicity.copy()
+        other.columns = self.columns.select(np.arange(len(self.columns.block)))
+        own = {
+            name: array.copy()
+            for name, array in self._arrays._asdict().items()
+            if isinstance(array, np.ndarray) and array is not getattr(self.program, name, None)
+        }
+        other._arrays = m = self._arrays._replace(**own)  # noqa: SLF001
+        other.upper, other.prices, other.free_values = m.upper, m.price, m.value
+        return other
 
-        Its dual values are capped, so it may exceed its rows, including the tiers above, at a high price.
-        """
-        dive = copy(self)
-        for name in ("row_limits", "upper", "prices", "free_values", "multiplicity"):
-            setattr(dive, name, np.copy(getattr(self, name)))
-        dive.columns = self.columns.select(np.arange(len(self.columns.block)))
+    def soften_rows(self) -> None:
+        """Cap the dual values, so that a dive may exceed any row, and the tiers above, at a high price."""
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
-        dive._arrays = self._arrays._replace(  # noqa: SLF001
-            upper=dive.upper,
-            price=dive.prices,
-            value=dive.free_values,
-            max_dual=np.minimum(self._arrays.max_dual, cap),
-        )
-        return dive
+        np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
 
     def usage(self) -> tuple[Lists, Ints]:
         """Return each column's positive entries as (row, amount), and the amount available in each row.

@@ -118,6 +118,7 @@ class _TierSearch:
     dived_at: int = 0
     estimate: float = -math.inf
     plateau: _Plateau | None = None
+    for_dives: Master | None = None  # a copy of the pattern form, once that can guide dives
 
     @property
     def master(self) -> Master:
@@ -205,6 +206,12 @@ class NodeRelaxation:
             elif search.patterns is not None and self._has_converged(search):
                 return False
             self._iterate(search, deadline, overrun or deadline)
+            is_solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
+            is_guide = (
+                is_solved or search.iterations >= _ITERATIONS_BEFORE_DIVE or self._has_converged(search)
+            )
+            if search.patterns is not None and is_guide:
+                search.for_dives = search.patterns.copy()
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
@@ -219,13 +226,10 @@ class NodeRelaxation:
             master and master.given == tuple(given) and master.objective < cost - step * (1 - _TOLERANCE)
         )
 
-    def can_dive(self, given: Sequence[int], cost: int) -> bool:
+    def can_dive(self, given: Sequence[int]) -> bool:
         """Whether a tier's pattern form is solved well enough to guide a dive."""
         search = self._searches.get(len(given))
-        if search is None or search.patterns is None or search.patterns.given != tuple(given):
-            return False
-        solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
-        return solved or search.iterations >= _ITERATIONS_BEFORE_DIVE or self._has_converged(search)
+        return search is not None and search.for_dives is not None and search.for_dives.given == tuple(given)
 
     def dive(
         self, given: Sequence[int], cost: int, plan: Assignment, deadline: Deadline
@@ -236,16 +240,17 @@ class NodeRelaxation:
         only equals the plan's cost is where the next dive starts, so that dives do not repeat themselves.
         """
         search = self._searches[len(given)]
-        master = search.patterns
+        if search.for_dives is None:  # another thread has just changed the costs above
+            return None
+        master = search.for_dives.copy()
         has_improved = cost < search.dived_at
         number = search.dives - 1 if has_improved else search.dives  # repeat a style that succeeded
         search.dives = number + 1
         search.dived_at = cost
-        assert master is not None
-        if search.plateau is None or search.plateau.cost != cost:
-            search.plateau = _Plateau(master.patterns_of(*counts_of(self.model, self.program, plan)), cost)
+        if (plateau := search.plateau) is None or plateau.cost != cost:
+            plateau = _Plateau(master.patterns_of(*counts_of(self.model, self.program, plan)), cost)
         style = _DIVES[number % len(_DIVES)]
-        unchanged = patterns_to_keep(master, search.plateau.patterns, style.nodes, self._random)
+        unchanged = patterns_to_keep(master, plateau.patterns, style.nodes, self._random)
         cutoff = cost + 0.5  # costs are integers, so this allows the plan's cost and no more
         result = dive(master, unchanged, cutoff, style, self._random, deadline)
         if result is None:

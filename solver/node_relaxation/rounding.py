@@ -87,14 +87,14 @@ def dive(
 ) -> DiveResult | None:
     """Fix the heaviest patterns for some nodes at a time, generating columns in between.
 
-    The dive starts with the `unchanged` patterns fixed. It returns None once its cost clearly exceeds
-    `cutoff`.
+    The dive changes the master. It starts with the `unchanged` patterns fixed, and returns None once its cost
+    clearly exceeds `cutoff`.
 
     Row t of the master is the cost of tier t, counted from 1. `Master.fix` subtracts what the fixed patterns
     use from `row_limits`, so those hold what is left for the free nodes. The row of the tier being solved
     starts with the limit 0, so its limit becomes minus the cost of the fixed patterns.
     """
-    master = master.copy_for_dive()
+    master.soften_rows()
     master.fix(unchanged)
     fixed = unchanged
     with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight_tiers]

@@ -175,6 +175,10 @@ class Neighbourhoods(ModelMethod):
         """Whether a neighbourhood is less than the whole model, and the model is not too large."""
         return self.state.problem.cluster.n_nodes > _FEW_NODES and super().applies(tier)
 
+    def first_budget(self, tier: int) -> float:
+        """Return more time, and so start later, if local search handles the tier: that is much faster."""
+        return super().first_budget(tier) * (4 if self._is_searched_locally(tier) else 1)
+
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Improve the best plan, starting again whenever a decoded plan differs from its solution."""
         state = self.state

@@ -40,8 +40,6 @@ _SMALL_FORM: Final = 10_000
 _DIVE_SHARE: Final = 0.7
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
-# Column generation and dives both use a tier's master LP, so their turns share this `exclusion_key`.
-_MASTER: Final = "master"
 
 
 class RelaxedMethod(Method):
@@ -109,10 +107,6 @@ class ColumnGeneration(RelaxedMethod):
         has_time = self.state.tally(self.name).seconds < self.state.deadline.remaining
         return has_time and not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
 
-    def exclusion_key(self, tier: int) -> Hashable:
-        """Return the key of the tier's master."""
-        return _MASTER, tier
-
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
         problem = self._problem
@@ -167,12 +161,11 @@ class Dive(_PlanMethod):
         """Whether the relaxation has a solution for the tier."""
         if (relaxation := self._problem.relaxation(tier)) is None:
             return False
-        *given, cost = self._problem.costs(tier)
-        return relaxation.can_dive(given, cost)
+        return relaxation.can_dive(self._problem.costs(tier)[:-1])
 
     def exclusion_key(self, tier: int) -> Hashable:
-        """Return the key of the tier's master."""
-        return _MASTER, tier
+        """Return a new key: each dive has its own copy of the master."""
+        return object()
 
     def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
         *given, cost = self._problem.costs(tier)

@@ -220,7 +220,7 @@ class _Scheduler:
         _, rank, tier, wanted_seconds = min(bids)
         method = self._methods[rank]
         if len(tiers) > 1:
-            wanted_seconds = min(wanted_seconds, max(self._focus.ends_at - now, method.first_budget(tier)))
+            wanted_seconds = min(wanted_seconds, max(self._focus.patience, method.first_budget(tier)))
         seconds = self._state.deadline.at - now  # all of it, unless something else could use some
         if len(bids) + len(self._running) > 1 and seconds > _SHORTEST_TURN:
             seconds = min(max(_LONGEST_TURN * seconds, _SHORTEST_TURN), wanted_seconds)
@@ -246,7 +246,10 @@ class _Scheduler:
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
         is_urgent = is_main and not (distance and method.looks_ahead) and method.is_urgent(tier)
-        debt = 0 if is_urgent else account.debt(budget, method.time_weight * weight)
+        # A method that is not concurrent stops all threads, and one that is running uses some already.
+        n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)
+        n_threads = 1 + n_running if method.concurrent else 1 + bool(self._helpers)
+        debt = 0 if is_urgent else n_threads * account.debt(budget, method.time_weight * weight)
         return _Bid(debt, rank, tier, seconds=account.budget_multiplier * budget)
 
     def _take(self, turn: _Turn) -> None:
