@@ -9,6 +9,7 @@ from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors
 from ..plans.objective import evaluate_outcome
 from ..plans.replay import inadmissible, replay_moves
+from ..search.audit import Audit
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
 from .unsearched import build_with_grace, result_without_search
@@ -56,6 +57,7 @@ class PartResult:
     points: tuple[SearchPoint, ...] = ()
     errors: tuple[str, ...] = ()
     methods: tuple[MethodStats, ...] = ()
+    audit_seconds: float = 0.0
 
 
 def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress], None]) -> PartResult:
@@ -68,7 +70,9 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
         problem = build_with_grace(cluster, start, Deadline(start + options.time_limit))
     except OutOfTime:
         return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
-    search = RoundSearch(problem, options, report, start)
+    audit = Audit(cluster, options)
+    allowance = audit.seconds
+    search = RoundSearch(problem, options, report, start, audit=audit)
     with collecting_errors() as errors:
         search.run([candidate], task.warm_start)
     return PartResult(
@@ -82,6 +86,7 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
         points=search.points,
         errors=tuple(errors),
         methods=search.state.statistics(),
+        audit_seconds=allowance - audit.seconds,
     )
 
 

@@ -251,6 +251,7 @@ class _PartSearches:
                         _note_lost_worker(result)
                         continue
                     failures.report(result.errors)
+                    self._audit.seconds -= result.audit_seconds / engine.slots
                     results[number] = result
                     progress.record_result(number, result.values, result.bounds)
         except KeyboardInterrupt:
