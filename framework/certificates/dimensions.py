@@ -22,6 +22,7 @@ from ..index.ports import ANY_ADDRESS, conflict
 from ..plugins.node_resources_fit import resource_demand
 from ..state.state import State
 from ..volumes.attachments import UNLIMITED, attachments_of
+from ..volumes.pod_volumes import uses_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -130,7 +131,7 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
         pending_demand = amount.sum()  # a node without a limit can hold all of it
         free = np.where(limits == UNLIMITED, pending_demand, limits - state.volumes.counts[driver])
         if (free < pending_demand).any():
-            for i in cluster.bound:
+            for i in uses_of(cluster).pods.keys() & cluster.bound:
                 amount[i] = sum(each.driver == driver for each in attachments.limited_volumes(i))
             yield Dimension(f"volumes:{driver}", free, amount)
 

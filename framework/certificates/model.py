@@ -212,7 +212,7 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     on_node = max_preemptor_priority.tolist()
     evictable = np.zeros(len(cluster.pods), dtype=np.bool_)
     for pod in cluster.bound:
-        highest = max(on_node[node] for node in preemptor_nodes(cluster, pod))
+        highest = max(map(on_node.__getitem__, preemptor_nodes(cluster, pod)))
         evictable[pod] = highest >= min_preemptor_priority(cluster, pod)
     never_evict = never_evict_mask(cluster)
     return evictable if never_evict is None else evictable & ~never_evict
