@@ -18,22 +18,25 @@ Local search models these tiers (`search.names`), in this order, as far as the g
 from __future__ import annotations
 
 from collections import Counter
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ....models import tiers
-from ....solver.deadline import Deadline, monotonic
+from ....solver.deadline import Deadline, OutOfTime, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
-from ....solver.search.scheduler import Method
+from ....solver.search.scheduler import Method, search_lock_released
 from .decoding import outcome_of
 from .local_search import MoveLocalSearch
 from .node_choice import PACKING_GOALS, is_modelled
 from .placement_moves import moves_towards
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable
+
     from ....framework.definitions.arrays import Ints
     from ....solver.plans.objective import ObjectiveVector
     from ....solver.plans.outcome import Outcome
@@ -56,6 +59,7 @@ class LocalMoves(Method):
 
     name = "local search"
     time_weight = 3.0
+    concurrent = True
     state: MoveState
 
     def __init__(self, state: MoveState) -> None:
@@ -79,6 +83,10 @@ class LocalMoves(Method):
         """Whether it has yet to start, and the round is not tiny."""
         return self._search is None and (self.state.is_large or self._n_pods > _FEW_PODS)
 
+    def exclusion_key(self, tier: int) -> Hashable:
+        """Return the same key for all tiers, which share one search."""
+        return self
+
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
         return _FIRST_TURN_SECONDS + _SECONDS_PER_POD * self._n_pods
@@ -93,13 +101,16 @@ class LocalMoves(Method):
         end = state.deadline.reserving(_PLANNING_RESERVE * self._planning_seconds)
         if not self._planning_seconds:  # not measured yet
             end = end.fraction(0.5)
-        self._improve(search, tier, min(Deadline.after(seconds), end))
+        lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
+        with search_lock_released():
+            self._improve(search, tier, lower_bound, min(Deadline.after(seconds), end))
         if (
             search.costs < self._modelled_costs(state.incumbent.valuation)
             and search.costs != self._offered_costs
         ):
             if state.names[tier] != tiers.MOVES:
-                self._lower_moves(search, lower_bound=0, deadline=min(Deadline.after(seconds / 2), end))
+                with suppress(OutOfTime), search_lock_released():
+                    self._lower_moves(search, lower_bound=0, deadline=min(Deadline.after(seconds / 2), end))
             self._offer(search)
         return True
 
@@ -119,11 +130,10 @@ class LocalMoves(Method):
             self._load_best_plan(self._search)
         return self._search
 
-    def _improve(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
+    def _improve(self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline) -> None:
         """Take the steps that suit a tier, until it meets its bound or they have nothing left to try."""
-        state, name = self.state, self.state.names[tier]
+        name = self.state.names[tier]
         modelled_tier = search.names.index(name)  # `search.costs` omits the tiers that it does not model
-        lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         price, _ = search.node_costs
         is_first_node_tier = modelled_tier == len(search.placement.scheduled_tiers)
         if name == tiers.MOVES:

@@ -116,7 +116,8 @@ class MoveSearch:
         methods = [SkewRepair(state), bounds, LocalMoves(state), *PricedMoves(state).methods()]
         audit = partial(Audit(state.problem.cluster, state.options).check_closed_tiers, state)
         try:
-            schedule(state, [*methods, *cp_model_methods], audit=audit)
+            threads = state.options.workers if state.is_large else 1  # CP-SAT uses the cores of a small round
+            schedule(state, [*methods, *cp_model_methods], threads, audit)
             audit(is_last=True)
         except KeyboardInterrupt:
             state.interrupted = True

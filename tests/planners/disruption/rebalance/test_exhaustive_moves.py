@@ -1,5 +1,6 @@
 """Optimal moves and Pareto fronts of tiny rounds match exhaustive search."""
 
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -199,3 +200,16 @@ def test_no_bound_excludes_a_plan_with_devices_or_gangs(seed, small_model):
     for name, optimal_cost in zip(state.names, best, strict=True):
         bound = state.bound(name, given=best)  # for plans that are optimal in the tiers above
         assert state.incumbent.cost_of_value(name, bound) <= optimal_cost
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", range(40, 46))
+@pytest.mark.parametrize("goal", ["admit", "free-nodes"])
+def test_two_threads_find_the_optimum_of_a_large_round(goal, seed):
+    snapshot, request = moves_round(seed, waiting=goal == "admit"), MoveRequest(goal=goal)
+    round_ = move_round(snapshot, request)
+    search = MoveSearch(build_problem(round_.cluster, mobility=round_.mobility), replace(OPTIONS, workers=2))
+    search.state.estimated_variables = search.state.params.small_model + 1
+    search.run()
+    best = optimal_costs(snapshot, request, None)
+    assert search.state.incumbent.valuation.costs[: len(best)] == tuple(best)
