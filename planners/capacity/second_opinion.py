@@ -24,13 +24,13 @@ _MAX_SECONDS: Final = 0.3
 
 def schedule_and_challenge(state: BuyingState, methods: Sequence[Method]) -> None:
     """Run the methods, get a second opinion, and run them again if it has refuted a bound."""
-    schedule(state, methods)
+    schedule(state, methods, state.options.workers)
     withdrawn = state.incumbent.withdrawn
     if not (state.interrupted or state.deadline.expired):
         with containing_errors(), suppress(OutOfTime):
             _challenge(state)
     if state.incumbent.withdrawn != withdrawn:
-        schedule(state, methods)
+        schedule(state, methods, state.options.workers)
 
 
 def _challenge(state: BuyingState) -> None:

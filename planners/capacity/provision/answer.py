@@ -143,7 +143,7 @@ def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> P
         if pod in provisioning.pending:
             pods_by_node.setdefault(node, []).append(pod)
     offers = provisioning.catalogue.offers
-    names = provisioning.expanded(trial.counts).nodes
+    names = provisioning.new_node_names(trial.counts)
     return Purchase(
         bought=tuple(
             BoughtNodes(

@@ -22,6 +22,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import nullcontext
 from contextvars import copy_context
 from typing import TYPE_CHECKING, Final
 
@@ -32,7 +33,7 @@ from ....solver.arrays.model import OUT
 from ....solver.deadline import Deadline
 from ....solver.kernel.search import run_task
 from ....solver.local.search import LocalSearch
-from ....solver.search.scheduler import MAX_THREADS
+from ....solver.search.scheduler import MAX_THREADS, search_lock_released
 from ...packing.node_exchange import Exchange, Layout, NodeExchange
 from ...packing.priced_model import base_model
 
@@ -227,10 +228,13 @@ class PurchaseSearch(NodeExchange):
         return self._supply.limits.permit(self._supply.counts(offers))
 
     def attempt(self, layout: Layout, exchange: Exchange, failures: int, deadline: Deadline) -> bool:
-        """Pack the pods after an exchange; keep the result and return True if it is better."""
+        """Pack the pods after an exchange; return whether the best packing has changed, in any thread."""
         seconds = min(self._attempt_seconds * 2**failures, max(deadline.remaining, self._attempt_seconds))
         hint = self._supply.with_nodes_exchanged(self.best, *self._closing_and_opening(exchange))
-        return self._keep_and_trim(self._pack(hint, self.costs[: self._n_levels], seconds))
+        before, level_costs = self.best, self.costs[: self._n_levels]
+        with nullcontext() if self.kernel is run_task else search_lock_released(needs_costs_above=False):
+            packing = self._pack(hint, level_costs, seconds)
+        return self._keep_and_trim(packing) or self.best is not before
 
     def _closing_and_opening(self, exchange: Exchange) -> tuple[Ints, Ints]:
         """Return the positions among the new nodes that an exchange closes, and the offers that it opens."""

@@ -18,6 +18,7 @@ a further turn could help. If it returns True, `applies` still decides whether t
 from __future__ import annotations
 
 from functools import cached_property
+from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
 from ....solver.deadline import Deadline
@@ -31,7 +32,7 @@ from .master import PRICE
 from .relaxation import PurchaseRelaxation
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Hashable, Sequence
 
     from ....solver.arrays.model import Assignment
     from ...packing.aggregate.relaxation import Optimum
@@ -194,6 +195,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
 
     name = "local search"
     time_weight = 3.0
+    concurrent = True
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
         super().__init__(state)
@@ -210,6 +212,10 @@ class PurchaseLocalSearch(_PurchaseMethod):
     def is_urgent(self, tier: int) -> bool:
         """Whether a purchase has yet to be packed."""
         return bool(self._starts)
+
+    def exclusion_key(self, tier: int) -> Hashable:
+        """Return the same key for all tiers, which share one search."""
+        return self
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -278,6 +284,8 @@ class PricedPurchases(PricedSearch):
     def __init__(self, state: PurchaseState) -> None:
         super().__init__(state)
         self._models: dict[int | None, PricedModel] = {}  # by price limit
+        # By thread: the model of its last `assignment`. Other threads may change the price limit meanwhile.
+        self._model_in_use: dict[int, PricedModel] = {}
 
     def _max_price(self, tier: int) -> int | None:
         """Return the price limit of a tier's model, or None. An earlier limit is reused if it is close."""
@@ -309,12 +317,18 @@ class PricedPurchases(PricedSearch):
 
     def assignment(self, tier: int) -> Assignment:
         """Return the best packing as an assignment of a tier's model."""
-        return self.state.supply.assignment(self.model(tier), self.state.packing())
+        model = self._model_in_use[get_ident()] = self.model(tier)
+        return self.state.supply.assignment(model, self.state.packing())
+
+    def add_bound(self, tier: int, cost: int, source: Source) -> None:
+        """Record a bound, unless it is from an earlier model, whose costs may have another unit."""
+        if self._model_in_use.get(get_ident()) is self.model(tier):
+            super().add_bound(tier, cost, source)
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
         """Let local search continue from a solution of the relaxation."""
         state = self.state
-        packing = state.supply.from_assignment(self.model(tier), hint)
+        packing = state.supply.from_assignment(self._model_in_use[get_ident()], hint)
         assert state.local_search is not None
         if state.supply.limits.permit(state.supply.counts(packing.offers)):
             state.record_improvement(state.local_search.start_from(packing, deadline))

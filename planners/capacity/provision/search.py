@@ -13,6 +13,7 @@ or the result of a search. Local search works on *packings*, which give each pod
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
@@ -30,6 +31,7 @@ from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
 from .order import PurchaseLimits
 from .sample import sample_offers
+from .spare_core import prefetching
 from .state import PurchaseState
 from .supply import Supply
 from .unsteered import UnsteeredSearch
@@ -55,8 +57,6 @@ _MAX_UNSTEERED_SHARE: Final = 0.15
 _MIN_UNSTEERED_SECONDS: Final = 1.0
 # The time that local search may take after the deadline.
 _EXTRA_SECONDS: Final = 2.0
-# With this time limit, an evaluation does not search, and takes kube-scheduler's plan.
-_NO_SEARCH_SECONDS: Final = 0
 
 
 @dataclass
@@ -189,25 +189,36 @@ def _autoscaler_purchases(
     Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and
     `trial_seconds`: the longest time that one of these evaluations took.
     """
-    packings = {}
-    for expander in EXPANDERS:
-        begin(f"autoscaler scale-up ({expander})")
+    provisioning = supply.provisioning
+
+    def estimate(expander: Expander) -> Packing:
+        estimator = Estimator(provisioning, supply.sample, supply.limits)
+        return supply.packing_of_plan(*estimator.choose_purchase(expander))
+
+    first, second = EXPANDERS
+    begin(f"autoscaler scale-up ({first})")
+    start = monotonic()
+    with prefetching(partial(estimate, second), forked=provisioning.has_spare_core) as prefetch:
+        packings = {first: estimate(first)}
+        if prefetch.is_ready or not _was_slow(start, deadline):
+            begin(f"autoscaler scale-up ({second})")
+            packings[second] = prefetch.result()
+    best = min(packings.values(), key=supply.costs)
+    purchases = {
+        expander: supply.counts(packing.offers)
+        for expander, packing in sorted(packings.items(), key=lambda item: supply.costs(item[1]))
+        if len(packing.offers) <= len(best.offers) + _MAX_EXTRA_BASELINE_NODES
+    }
+    trial_seconds = 0.0
+    for counts in purchases.values():
         start = monotonic()
-        estimator = Estimator(supply.provisioning, supply.sample, supply.limits)
-        packings[expander] = supply.packing_of_plan(*estimator.choose_purchase(expander))
+        provisioning.evaluate_greedy(counts, likely_next=[*purchases.values()][-1])
+        trial_seconds = max(trial_seconds, monotonic() - start)
         if _was_slow(start, deadline):
             break
-    best = min(packings.values(), key=supply.costs)
-    autoscaler_purchases = {}
-    trial_seconds = 0.0
-    for expander, packing in sorted(packings.items(), key=lambda item: supply.costs(item[1])):
-        if len(packing.offers) <= len(best.offers) + _MAX_EXTRA_BASELINE_NODES:
-            start, counts = monotonic(), supply.counts(packing.offers)
-            autoscaler_purchases[expander] = supply.provisioning.evaluate(counts, seconds=_NO_SEARCH_SECONDS)
-            trial_seconds = max(trial_seconds, monotonic() - start)
-            if _was_slow(start, deadline):
-                break
-    return dict(sorted(autoscaler_purchases.items())), best, trial_seconds
+    known = provisioning.evaluations
+    evaluated = {expander: known[counts] for expander, counts in sorted(purchases.items()) if counts in known}
+    return evaluated, best, trial_seconds
 
 
 def _was_slow(start: float, deadline: Deadline) -> bool:

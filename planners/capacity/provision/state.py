@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from functools import cached_property
+from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -25,6 +26,7 @@ from ....solver.plans.objective import ObjectiveVector
 from ...packing.exclusion import pod_limits
 from ...packing.priced_model import has_array_model
 from ..joint_search import BuyingState
+from .count_limits import affordable_counts
 from .covering import Covering
 from .daemon_nodes import nodes_for_daemons
 from .local_search import PurchaseSearch
@@ -76,6 +78,8 @@ class PurchaseState(BuyingState):
         self._final_deadline = self.deadline  # `_reserve_time_for_evaluation` moves `deadline` before this
         self._wait_starts_at = monotonic()
         self._wait_in_trials = _EVALUATION_INTERVAL
+        self._thread = get_ident()
+        self._affordable_counts: dict[tuple[Counts, int], Counts] = {}
         self.covering = Covering(self.supply.sample, self.supply.limits)
         self.local_search: PurchaseSearch | None = None
         if has_array_model(self.problem):
@@ -130,7 +134,14 @@ class PurchaseState(BuyingState):
     def max_useful_nodes(self) -> Counts | None:
         """Return the useful nodes, limited by the best price once no more pods can be placed."""
         is_placement_proven = all(map(self.is_proven, self.supply.level_tiers))
-        return self.max_nodes_within_price(self.best.price if is_placement_proven else None)
+        counts = self.max_nodes_within_price(self.best.price if is_placement_proven else None)
+        places_all = self.best.placed_by_level == self.supply.provisioning.max_placed
+        if counts is None or not (is_placement_proven and places_all):
+            return counts
+        key = counts, self.best.price
+        if key not in self._affordable_counts:
+            self._affordable_counts[key] = affordable_counts(self.supply, *key)
+        return self._affordable_counts[key]
 
     def master_size(self, max_nodes: Counts) -> int:
         """Return the pairs of a class and a feasible node in the master problem.
@@ -232,8 +243,9 @@ class PurchaseState(BuyingState):
         """Before each turn, evaluate the candidate if it is due, and update and return `costs`."""
         if self.local_search is not None and self._candidate() is not None:
             self.costs = self.local_search.costs  # `gaps` reads these, so it now measures the candidate
-            # A candidate without gaps would end the search, so it is evaluated at once.
-            if any(self.gaps()) and not self._is_evaluation_due():
+            # A candidate without gaps would end the search, so it is evaluated at once. Helper threads leave
+            # that to the calling one, which Ctrl-C reaches.
+            if get_ident() != self._thread or (any(self.gaps()) and not self._is_evaluation_due()):
                 self._reserve_time_for_evaluation()
                 return self.costs
         self.commit_candidate()

@@ -89,6 +89,8 @@ class FirstFitPacker:
         self._capacity, self._demand = capacity_tables(problem)
         self._allowed = np.array([cls.mask for cls in problem.classes])
         self._class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+        self._demand_by_pod = np.zeros((len(self._capacity), len(cluster.pods)), self._demand.dtype)
+        self._demand_by_pod[:, list(self._class_of)] = self._demand[list(self._class_of.values())].T
         self._priorities = np.array([pod.priority for pod in cluster.pods])
         # By class: the counters that count its pods, and the limits that they must respect.
         self._counters_of_class: dict[int, list[_Counter]] = defaultdict(list)
@@ -190,7 +192,7 @@ class FirstFitPacker:
             if chosen is not None and chosen in self._free:
                 self._place_pod(self._class_of[i], chosen, self._free[chosen])
         unplaced = self._sorted([i for i in self._pending if cluster.pods[i].key not in placed], purchase)
-        for c, run in groupby(unplaced, self._class_of.__getitem__):
+        for c, run in groupby(unplaced.tolist(), self._class_of.__getitem__):
             for i in run:
                 fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
@@ -228,13 +230,16 @@ class FirstFitPacker:
             node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
-            fits = np.all(self._demand <= free, axis=1)  # by class
-            for first in self._sorted(list(runs), larger):
+            queue = self._sorted(np.fromiter(runs, np.int64), larger)
+            while len(queue := queue[(self._demand_by_pod.take(queue, axis=1) <= free[:, None]).all(axis=0)]):
+                k = next((k for k, i in enumerate(queue) if self._admits(self._class_of[i], node)), None)
+                if k is None:
+                    break
+                first, queue = int(queue[k]), queue[k + 1 :]
                 c, run = self._class_of[first], runs[first]
-                while run and fits[c] and self._admits(c, node):
+                while run and (self._demand[c] <= free).all() and self._admits(c, node):
                     self._place_pod(c, node, free)
                     placements[run.popleft()] = node
-                    fits = np.all(self._demand <= free, axis=1)
                 if not run:
                     del runs[first]
             if len(placements) == placed_before:
@@ -308,12 +313,11 @@ class FirstFitPacker:
             )
         return min(occupied.values()) if len(occupied) >= self._n_domains[counter] else 0
 
-    def _sorted(self, pods: Sequence[int], purchase: Counts) -> list[int]:
+    def _sorted(self, pods: Sequence[int] | Ints, purchase: Counts) -> Ints:
         """Sort pods in the estimator's order."""
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
         size = cluster.allocatable.astype(float)
         total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ purchase
-        ordered = sorted_for_first_fit(
-            chosen, self._priorities[chosen], cluster.usage[chosen].astype(float), total
+        return sorted_for_first_fit(
+            chosen, self._priorities[chosen], cluster.usage.take(chosen, axis=0).astype(float), total
         )
-        return list(ordered.tolist())

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import cached_property
-from typing import TYPE_CHECKING
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
@@ -27,6 +27,7 @@ from ....solver.ordering.deferring import apply_with_retries
 from ....solver.plans.objective import TierValue
 from ...comparison.what_if import with_daemons_and_budgets
 from ...packing.priced_model import NEW_NODES_TIER
+from .spare_core import is_worth_forking, prefetching
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -39,6 +40,9 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
+
+# Only the latest purchases keep their node objects.
+_CACHED_CLUSTERS: Final = 4
 
 ApplyChanges = Callable[["Snapshot", "ChangeSet"], "ChangedCluster"]
 
@@ -217,6 +221,8 @@ class ProvisioningProblem:
         if not any(counts):
             return ExpandedCluster(self.snapshot, ((),) * len(counts), ())
         if counts not in self._expanded:
+            if len(self._expanded) == _CACHED_CLUSTERS:
+                del self._expanded[next(iter(self._expanded))]
             changed = self._change(self.snapshot, self.catalogue.change_set(counts))
             snapshot, daemons = with_daemons_and_budgets(self.snapshot, changed)
             self._expanded[counts] = ExpandedCluster(snapshot, self.new_node_names(counts), daemons)
@@ -250,26 +256,53 @@ class ProvisioningProblem:
 
         With `seconds` at 0, the plan is kube-scheduler's. A purchase with a proven plan is not solved again.
         """
-        previous = self.evaluations.get(counts)
-        if previous is not None and (previous.proven or seconds <= 0):
-            return previous
-        options = replace(self.options, time_limit=max(seconds, 1e-6))
-        expanded = self.expanded(counts)
         if seconds <= 0:
-            plan = greedy = solve_greedy_round(
-                expanded.snapshot, options.prefer, watch=self._listener, like=self._last
-            ).plan
-        else:
-            warm_start = None if hint is None else _admissible_part(self.cluster_of(expanded), hint)
-            plan, greedy = solve_both(
-                expanded.snapshot,
-                options,
-                self._progress,
-                watch=self._listener,
-                known=warm_start,
-                like=self._last,
-            )
-        evaluation = PurchaseEvaluation(
+            return self.evaluate_greedy(counts)
+        previous = self.evaluations.get(counts)
+        if previous is not None and previous.proven:
+            return previous
+        expanded = self.expanded(counts)
+        warm_start = None if hint is None else _admissible_part(self.cluster_of(expanded), hint)
+        plan, greedy = solve_both(
+            expanded.snapshot,
+            replace(self.options, time_limit=max(seconds, 1e-6)),
+            self._progress,
+            watch=self._listener,
+            known=warm_start,
+            like=self._last,
+        )
+        # This round's time limit is not the user's, so its overrun is not worth a note.
+        notes = tuple(note for note in plan.notes if not note.startswith("the time limit of"))
+        evaluation = self._evaluation(counts, plan.model_copy(update={"notes": notes}), greedy)
+        self.evaluations[counts] = min(evaluation, previous or evaluation, key=lambda trial: trial.objective)
+        return self.evaluations[counts]
+
+    @property
+    def has_spare_core(self) -> bool:
+        """Whether a second estimate or evaluation should run in a process of its own."""
+        return is_worth_forking(self.options, len(self.pending))
+
+    def evaluate_greedy(self, counts: Counts, likely_next: Counts | None = None) -> PurchaseEvaluation:
+        """Return a purchase's evaluation; a new one has kube-scheduler's plan.
+
+        Meanwhile, a spare core adds the purchase `likely_next` to `evaluations`.
+        """
+        if counts not in self.evaluations:
+            other = likely_next or counts
+            forked = other != counts and other not in self.evaluations and self.has_spare_core
+            with prefetching(partial(self._run_greedy, other, ignore_progress), forked=forked) as prefetch:
+                self.evaluations[counts] = self._run_greedy(counts, self._listener)
+                if forked and not self.evaluations[counts].plan.stats.interrupted:
+                    self.evaluations[other] = prefetch.result()
+        return self.evaluations[counts]
+
+    def _run_greedy(self, counts: Counts, listener: ProgressListener) -> PurchaseEvaluation:
+        snapshot = self.expanded(counts).snapshot
+        plan = solve_greedy_round(snapshot, self.options.prefer, watch=listener, like=self._last).plan
+        return self._evaluation(counts, plan, plan)
+
+    def _evaluation(self, counts: Counts, plan: Plan, greedy: Plan) -> PurchaseEvaluation:
+        return PurchaseEvaluation(
             counts=counts,
             price=self.catalogue.price(counts),
             placed_by_level=self._by_level(plan.placed()),
@@ -278,8 +311,6 @@ class ProvisioningProblem:
             greedy=greedy,
             greedy_placed=self._by_level(greedy.placed()),
         )
-        self.evaluations[counts] = min(evaluation, previous or evaluation, key=lambda trial: trial.objective)
-        return self.evaluations[counts]
 
     def _proven(self, plan: Plan) -> bool:
         """Whether a plan is proven down to the last tier that counts placed pods."""

@@ -28,6 +28,8 @@ _MAX_TRIALS: Final = 60
 _MANY_TRIALS: Final = 8
 # Adding nodes is given up after this many steps in a row that place no further pod.
 _PATIENCE: Final = 6
+# A spare core tries each step with its added nodes repeated this many more times.
+_LOOK_AHEAD: Final = 3
 # How often the whole purchase is then doubled.
 _DOUBLINGS: Final = 3
 # `_remove_nodes` multiplies an offer's saving by this if the best purchase has fewer nodes of that offer.
@@ -57,10 +59,10 @@ class UnsteeredSearch:
         cheapest = self._cheapest()
         return None if cheapest is None else self._remove_nodes(cheapest)
 
-    def _greedy(self, counts: Counts) -> PurchaseEvaluation:
-        """Return a purchase with greedy's plan."""
+    def _greedy(self, counts: Counts, likely_next: Counts | None = None) -> PurchaseEvaluation:
+        """Return a purchase with greedy's plan. A spare core tries `likely_next`, for `_cheapest`."""
         start = monotonic()
-        trial = self._supply.provisioning.evaluate(counts, seconds=0)
+        trial = self._supply.provisioning.evaluate_greedy(counts, likely_next)
         self._seconds = max(self._seconds, monotonic() - start)
         self._trials += 1
         return trial.with_greedy_plan
@@ -103,7 +105,13 @@ class UnsteeredSearch:
             if not added:
                 return
             before = trial
-            trial = self._greedy(supply.counts(np.append(offer_of_each_node(trial.counts), added)))
+            counts = larger = supply.counts(np.append(offer_of_each_node(trial.counts), added))
+            for offer in added * _LOOK_AHEAD if supply.provisioning.has_spare_core else ():
+                larger = supply.limits.with_one_node([offer], larger)
+            trial = self._greedy(counts, larger)
+            other = supply.provisioning.evaluations.get(larger, trial)
+            if trial.placed_by_level < other.greedy_placed < self._best.placed_by_level:
+                trial = other.with_greedy_plan  # neither suffices, so go on from the closer one
             idle_steps = 0 if trial.placed_by_level > before.placed_by_level else idle_steps + 1
             allowed[:, added] = idle_steps == 0  # the next step avoids offers that did not help
 
@@ -143,8 +151,12 @@ class UnsteeredSearch:
             # Greedy is not expected to succeed for less than the best plan's price.
             price = supply.provisioning.catalogue.price(counts)
             is_worth_trying = supply.limits.permit(counts) and price >= best.price
-            if is_worth_trying and (trial := self._greedy(counts)).placed_by_level >= best.placed_by_level:
+            halfway = (*counts[:k], cheapest.counts[k] - int(steps[k]) // 2, *counts[k + 1 :])
+            if (
+                is_worth_trying
+                and (trial := self._greedy(counts, halfway)).placed_by_level >= best.placed_by_level
+            ):
                 cheapest = trial
             else:
                 steps[k] //= 2
-        return cheapest
+        return self._cheapest() or cheapest

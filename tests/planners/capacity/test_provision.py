@@ -6,6 +6,12 @@ negated `placed_by_level`, price, nodes), so the lower one is better. The search
 `PRICE_SCALE`.
 """
 
+import os
+import sys
+from dataclasses import replace
+from itertools import count, product
+from operator import le, mul
+from random import Random
 from typing import NamedTuple
 
 import pytest
@@ -25,7 +31,9 @@ from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
+from kubestow.planners.capacity.provision import spare_core
 from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.capacity.provision.count_limits import affordable_counts
 from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.relaxation import PurchaseRelaxation
 from kubestow.planners.capacity.provision.sample import sample_offers
@@ -76,9 +84,7 @@ class Relaxed(NamedTuple):
 
 def solve_relaxation(snapshot, catalogue):
     """Solve the aggregate relaxation tier by tier, with at most 100 nodes of each offer."""
-    problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
-    supply = Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, budget=None))
-    model = PurchaseRelaxation(supply, max_nodes=(100,) * len(catalogue.offers))
+    model = PurchaseRelaxation(supply_of(snapshot, catalogue), max_nodes=(100,) * len(catalogue.offers))
     bounds = {}
     for name in model.goals:
         optimum = model.solve(name, bounds.items(), OPTIONS, NEVER)
@@ -544,3 +550,59 @@ def test_nodes_of_a_much_larger_baseline_are_never_built():
     snapshot = cluster(pod("p").req(cpu="1").times(1200))
     assert provision(snapshot, catalogue, recording, options=OPTIONS).purchase.price == 120
     assert max(built) < 1200
+
+
+def supply_of(snapshot, catalogue):
+    problem = ProvisioningProblem(snapshot, catalogue, OPTIONS, apply_changes)
+    return Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, budget=None))
+
+
+@pytest.mark.parametrize("price, max_small", [(17, 0), (17.3, 2), (18, 6)])
+def test_reduced_costs_limit_the_count_of_an_expensive_offer(price, max_small):
+    """The missing 40 CPUs cost 17 as large nodes, and each small node adds 0.15."""
+    supply = supply_of(cluster(node("n", cpu="4"), ONE.times(44)), groups(SMALL, LARGE))
+    assert affordable_counts(supply, (20, 10), round(price * PRICE_SCALE)) == (max_small, 10)
+
+
+@pytest.mark.parametrize("seed", seeds(20, 200))
+def test_reduced_costs_exclude_no_sufficient_purchase(seed):
+    draw = Random(seed).randint
+    sizes, spare, n_pods = [draw(1, 8) for _ in range(3)], draw(1, 6), draw(1, 12)
+    catalogue = groups(*(node_group(f"g{k}", str(cpu), draw(0, 9)) for k, cpu in enumerate(sizes)))
+    supply = supply_of(cluster(node("n", cpu=str(spare)), ONE.times(n_pods)), catalogue)
+    sufficient = [c for c in product(range(5), repeat=3) if spare + sum(map(mul, c, sizes)) >= n_pods]
+    assert sufficient
+    for counts in sufficient:
+        assert all(map(le, counts, affordable_counts(supply, (4, 4, 4), catalogue.price(counts))))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(15, 150))
+def test_two_cores_find_the_optimal_purchase(seed, monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(joint_search, "_FEW_PAIRS", 0)  # so that the concurrent methods get turns
+    round_ = next(r for r in map(tiny_purchase, count(1000 * seed)) if best_objective(r) is not None)
+    options = replace(OPTIONS, workers=2)
+    problem = ProvisioningProblem(round_.snapshot, round_.catalogue, options, apply_changes)
+    result = search(problem, round_.budget, Deadline.after(options.time_limit), lambda step: None)
+    assert result.best.objective == best_objective(round_)
+    assert all(result.bounds[tier.name].value == tier.value for tier in problem.tier_values(result.best))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+@pytest.mark.parametrize("workers, placed", [(1, [(2,)]), (2, [(2,), (6,)])])
+def test_spare_core_evaluates_the_next_purchase(workers, placed, monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    options = replace(OPTIONS, workers=workers)
+    problem = ProvisioningProblem(cluster(ONE.times(9)), groups(SMALL), options, apply_changes)
+    problem.evaluate_greedy((1,), likely_next=(3,))
+    assert [evaluation.greedy_placed for evaluation in problem.evaluations.values()] == placed
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+def test_prefetch_runs_in_a_child_and_survives_its_loss():
+    parent = os.getpid()
+    with spare_core.prefetching(os.getpid, forked=True) as prefetch:
+        assert prefetch.result() != parent
+    with spare_core.prefetching(lambda: os.getpid() == parent or os._exit(1), forked=True) as prefetch:
+        assert prefetch.result() is True

@@ -1,0 +1,54 @@
+"""Compute a result that may be needed next on a spare core."""
+
+from __future__ import annotations
+
+import multiprocessing
+import sys
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final, Generic, TypeVar
+
+from ....solver.engines.engine import BackgroundTask
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from ....solver.options import SolveOptions
+
+T = TypeVar("T")
+
+# With fewer pending pods, a process costs more than it saves.
+_MIN_PODS: Final = 500
+
+
+def is_worth_forking(options: SolveOptions, n_pods: int) -> bool:
+    """Whether a round is large, a core is free, and a child process would share this one's memory."""
+    can_fork = sys.platform == "linux" and not multiprocessing.current_process().daemon
+    return can_fork and options.workers > 1 and options.work_limit is None and n_pods >= _MIN_PODS
+
+
+class Prefetch(Generic[T]):
+    """The result of a function without side effects, which must not be None."""
+
+    def __init__(self, compute: Callable[[], T], task: BackgroundTask | None) -> None:
+        self._compute, self._task = compute, task
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether a child process has finished."""
+        return self._task is not None and not self._task.is_busy
+
+    def result(self) -> T:
+        """Wait for the child process. If there is none, or it was killed, compute the result here."""
+        result: T | None = None if self._task is None else self._task.receive()
+        return self._compute() if result is None else result
+
+
+@contextmanager
+def prefetching(compute: Callable[[], T], *, forked: bool) -> Iterator[Prefetch[T]]:
+    """Run a function in a child process during a block if `forked`, and otherwise only on demand."""
+    task = BackgroundTask(lambda *_: compute(), None, None) if forked else None
+    try:
+        yield Prefetch(compute, task)
+    finally:
+        if task is not None:
+            task.close()
