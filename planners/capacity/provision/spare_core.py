@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import multiprocessing
 import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
-from ....solver.engines.engine import BackgroundTask
+from ....solver.engines.engine import BackgroundTask, has_spare_core
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -22,8 +21,7 @@ _MIN_PODS: Final = 500
 
 def is_worth_forking(options: SolveOptions, n_pods: int) -> bool:
     """Whether a round is large, a core is free, and a child process would share this one's memory."""
-    can_fork = sys.platform == "linux" and not multiprocessing.current_process().daemon
-    return can_fork and options.workers > 1 and options.work_limit is None and n_pods >= _MIN_PODS
+    return sys.platform == "linux" and has_spare_core(options) and n_pods >= _MIN_PODS
 
 
 class Prefetch(Generic[T]):
