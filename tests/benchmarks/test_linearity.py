@@ -33,6 +33,7 @@ def count_calls(linearity, dimension, size):
     return calls
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("dimension", ["workloads", "requests", "terms", "pdbs", "namespaces", "labels"])
 def test_ten_times_the_input_takes_at_most_eleven_times_the_calls(linearity, dimension):
     # Warm up imports and schema caches.

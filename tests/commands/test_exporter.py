@@ -105,6 +105,7 @@ def test_evictions_that_place_more_pods_are_not_needless():
     assert values["kubestow_needless_evictions",] == values["kubestow_needless_budget_violations",] == 0
 
 
+@pytest.mark.slow
 def test_once_metrics_match_compare():
     result = run(INSTANCE, "--once")
     assert result.exit_code == 0, result.output

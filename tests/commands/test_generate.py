@@ -42,6 +42,7 @@ def test_json_is_list():
     assert output == {"apiVersion": "v1", "kind": "List", "items": generate("devices")}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name, read", [
     pytest.param("r.yaml", lambda data: list(yaml.safe_load_all(data)), id="YAML file extension"),
     pytest.param("r.yaml.gz", lambda data: list(yaml.safe_load_all(gzip.decompress(data))), id="YAML, gzip"),

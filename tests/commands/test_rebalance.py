@@ -79,6 +79,7 @@ def test_max_moves_and_never_move_restrict_plan():
     assert run(HALF, "--goal", "free-nodes", "-o", "name").stdout.split() == ["pod/web-0", "pod/api-0"]
 
 
+@pytest.mark.slow
 def test_frontier_plot_shows_values_and_bounds(tmp_path):
     pytest.importorskip("matplotlib")
     file = tmp_path / "front.svg"

@@ -126,6 +126,7 @@ def test_resuming_finished_study_runs_nothing(study_dir):
     }
 
 
+@pytest.mark.slow
 def test_example_reports_greedy_gap(study_dir):
     document = json.loads(report(study_dir, "-o", "json"))
     shares = {(share["variant"], share["family"]): share for share in document["shares"]}
@@ -197,6 +198,7 @@ def test_figure_without_data_is_rejected(small_study):
     )
 
 
+@pytest.mark.slow
 def test_python_loads_folder(study_dir):
     loaded = ks.Study.load(study_dir / "out")
     frame = loaded.to_frame()

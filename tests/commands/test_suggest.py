@@ -105,6 +105,7 @@ def test_invalid_query_exits_2_with_message(arguments, message):
     assert "Traceback" not in result.output
 
 
+@pytest.mark.slow
 def test_name_output_has_a_line_for_each_changed_member_of_a_group(tmp_path):
     costs = tmp_path / "costs.yaml"
     costs.write_text("costs: {minCount: never}")

@@ -16,6 +16,8 @@ from kubestow.models.results.schemas import DOCUMENTS, schema
 
 ROOT = Path(kubestow.__path__[0])
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):

@@ -108,6 +108,7 @@ def end_states(cluster):
         yield placed, state
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ROUNDS)
 def test_preference_cost_agrees_in_framework_model_and_oracle(name):
     cluster = build_cluster(ROUNDS[name])

@@ -255,6 +255,7 @@ def test_expanded_pods_are_admitted_and_defaulted():
     assert not term.label_selector.matches({"app": "api"})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "kind, owner", [("Deployment", "ReplicaSet"), ("StatefulSet", "StatefulSet"), ("ReplicaSet", None)]
 )

@@ -455,6 +455,7 @@ def test_kai_snapshot_is_read():
     assert (len(snapshot.pods), kubestow.greedy(snapshot).placed) == (3, {})
 
 
+@pytest.mark.slow
 def test_suggest_raises_a_quota_no_further_than_needed():
     jobs = [
         *kueue_job("kept", "p", count=4),

@@ -10,6 +10,7 @@ from kubestow.instances.manifests import parse_snapshot
 FILES = sorted((DATA / "regressions").glob("*.yaml"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_regression_round_is_solved_optimally(file):
     check_optimal(parse_snapshot([(file.name, file.read_bytes())], name=file.stem, now=NOW))

@@ -143,6 +143,7 @@ def test_version_1_certificate_is_conditional_if_a_pod_may_be_awaited(minutes_ag
     assert all(("if no pod waits" in finding.claim) == conditional for finding in verified)
 
 
+@pytest.mark.slow
 def test_current_certificate_fails_if_a_pod_may_be_awaited():
     plan = ks.solve(STUCK["overdue"], workers=1, work_limit=60).plan
     assert any(finding.holds is False for finding in check_plan(ROLLOUT, plan))

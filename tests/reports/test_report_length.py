@@ -38,6 +38,7 @@ def test_workload_is_the_name_without_its_generated_suffix(pod, workload):
     assert workload_of(pod) == workload
 
 
+@pytest.mark.slow
 def test_listings_shrink_to_a_page_and_tiers_do_not():
     tiers = section("Tiers", ("tier",), [(f"tier {k}",) for k in range(15)], plural_noun="tiers")
     parts = [*tiers, *section("Pods", ("pod", "node"), PODS, plural_noun="pods") * 3]

@@ -2,6 +2,7 @@
 
 import io
 
+import pytest
 from support.builders.what_if import changed, cluster, node, pod
 
 from kubestow.models.results.what_if import WhatIf
@@ -78,6 +79,7 @@ def render(result: WhatIf) -> str:
     return file.getvalue()
 
 
+@pytest.mark.slow
 def test_many_scenarios_get_row_each_with_most_harmful_first():
     two = answer()
     harmless, harmful = two.scenarios

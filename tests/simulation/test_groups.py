@@ -101,6 +101,7 @@ def test_members_wait_for_their_group(tmp_path, scheduler, min_count):
     assert bind_times(result, "a", "b") == [30, 30]
 
 
+@pytest.mark.slow
 @BOTH
 def test_gang_binds_no_member_until_all_fit(tmp_path, scheduler):
     result = run(

@@ -54,6 +54,7 @@ def test_enforcing_listener_passes_progress_on_and_raises_after_deadline():
     assert calls == [("classes", 1, 2), ("classes", 2, 2)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("prefer", ["none", "scores", "pack", "spread"])
 @pytest.mark.parametrize(
     "phase, has_model",

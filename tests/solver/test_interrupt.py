@@ -64,6 +64,7 @@ except KeyboardInterrupt:
 """
 
 
+@pytest.mark.slow
 def test_ctrl_c_handler_is_restored_after_search():
     run = subprocess.run(
         [sys.executable, "-c", CTRL_C_AFTER_SEARCH], capture_output=True, text=True, check=True

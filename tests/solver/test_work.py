@@ -12,6 +12,7 @@ from kubestow.solver.api import SolveOptions, solve
 from kubestow.solver.deadline import use_clock
 
 
+@pytest.mark.slow
 def test_an_unfinished_search_gives_the_same_plan_at_any_speed():
     snapshot = snapshot_of(deployments(40, 1, demand=1.2))
     first = solve(snapshot, SolveOptions(work_limit=1))
@@ -30,6 +31,7 @@ def test_a_planner_refuses_a_work_limit():
         ks.fit("zone-spread-dead-end", "shop/gateway", work_limit=1)
 
 
+@pytest.mark.slow
 def test_work_limit_and_seed_make_array_search_reproducible(monkeypatch):
     set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     snapshot = snapshot_of(deployments(20, 2, demand=1.2))

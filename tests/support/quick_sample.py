@@ -4,11 +4,11 @@ from collections import Counter
 
 import pytest
 
-QUICK_SEEDS = 3
+QUICK_SEEDS = 1
 
 
 def mark_later_seeds_slow(cases: list[pytest.Function]) -> None:
-    """Keep a test's first seeds for each combination of its other parameters.
+    """Keep a test's first seed for each combination of its other parameters.
 
     Every generator and configuration in a sweep therefore stays in the sample.
     """

@@ -270,6 +270,7 @@ def test_production_mixes_every_constraint_family():
     assert len(snapshot_of(clusters[0]).nodes) == 25
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "parameters", [{"gangs": 1441, "racks": 1, "nodes": 1}, {"devices": 128, "gangs": 0, "in_use": 1}]
 )

@@ -146,6 +146,7 @@ KNOWN = st.dictionaries(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=15)
 @given(KNOWN)
 def test_best_known_file_round_trips(tmp_path_factory, known):

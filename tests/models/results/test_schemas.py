@@ -128,6 +128,7 @@ def test_every_schema_is_tested(name):
     assert name in {row[1] for row in COMMANDS} | tested_separately
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", DOCUMENTS)
 def test_schema_is_valid_json_schema(name):
     jsonschema.Draft202012Validator.check_schema(schema(name))

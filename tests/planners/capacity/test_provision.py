@@ -409,6 +409,7 @@ def test_a_pod_makes_way_for_one_that_no_offer_takes(monkeypatch):
     assert nodes["default/tied"] == "n" != nodes["default/any"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("links", [1, 2])
 def test_nodes_are_bought_for_the_pods_that_an_affinity_needs(links, monkeypatch):
     restrict_methods(monkeypatch, "local search", seconds=60)

@@ -50,6 +50,7 @@ def checked_verdicts(snapshot):
     return answers
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", FAMILIES)
 def test_boolean_model_matches_exhaustive_search(make):
     verdicts = {answer for seed in range(5, 8) for answer in checked_verdicts(make(seed))}

@@ -32,6 +32,7 @@ def test_version_1_certificate_may_name_each_statefulset_pod():
     assert len(verified) == len(stored("statefulset-certificate")["certificates"]) > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["gang-rule-names", "gang-domains"])
 def test_core_of_gang_with_unselected_labels_holds(name):
     assert check(name).holds

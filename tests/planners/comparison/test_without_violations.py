@@ -100,6 +100,7 @@ def test_sparing_keeps_the_pods_that_need_no_violation():
     assert placed == solved.plan.placed().keys() - preemptors
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("generate", [tiny_guards, tiny_wholes, tiny_whole_trees, small, small_mixed])
 def test_plan_with_spared_victims_replays_without_violations(generate):
     violating = 0

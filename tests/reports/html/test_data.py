@@ -315,6 +315,7 @@ TEXTS = st.one_of(
 )
 
 
+@pytest.mark.slow
 @settings(max_examples=15)
 @given(instance=TEXTS, name=TEXTS, message=TEXTS)
 def test_document_strings_are_escaped(instance, name, message):

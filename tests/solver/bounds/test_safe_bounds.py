@@ -66,6 +66,7 @@ def _holds(rows, r, x):
 duals_of = st.one_of(st.floats(-2, 2), st.floats(-1e-8, 1e-8), st.integers(-3, 3).map(float))
 
 
+@pytest.mark.slow
 @given(rows=row_sets(), data=st.data())
 def test_safe_bound_is_valid_for_any_duals(rows, data):
     size = len(rows.variable_lower)
@@ -93,6 +94,7 @@ def exact(rows, cost, duals):
     )
 
 
+@pytest.mark.slow
 @given(rows=row_sets(enforced=True), data=st.data())
 def test_linearised_rows_keep_every_solution(rows, data):
     plain = linearise(rows)
@@ -101,6 +103,7 @@ def test_linearised_rows_keep_every_solution(rows, data):
         assert ((sums >= plain.row_lower) & (sums <= plain.row_upper)).all()
 
 
+@pytest.mark.slow
 @given(rows=row_sets(enforced=True), data=st.data())
 def test_relaxation_bound_is_at_most_optimum(rows, data):
     size = len(rows.variable_lower)

@@ -48,6 +48,7 @@ def test_preference_tiers_add_up_across_components(prefer, seed):
     )
 
 
+@pytest.mark.slow
 def test_independent_rounds_are_split():
     snapshots = [side_by_side(tiny(2 * seed), tiny(2 * seed + 1)) for seed in range(40)]
     assert sum(len(components_of(snapshot)) > 1 for snapshot in snapshots) > 30

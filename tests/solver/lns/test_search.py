@@ -67,6 +67,7 @@ def cost(model, names, solution):
     return [-v if model.goals[n].sense == "max" else v for n, v in zip(names, values, strict=True)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("make", ROUNDS.values(), ids=ROUNDS)
 @pytest.mark.parametrize("workers", [1, 2], ids=["one step after the other", "two at once"])
 def test_steps_keep_all_rows_and_never_worsen_cost(make, workers):

@@ -57,6 +57,7 @@ def have_ended(threads):
     return len(threads) >= 2 and not any(thread.is_alive() for thread in threads)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_late_baseline_equals_greedy_alone(is_lost, monkeypatch):
     only_methods(monkeypatch)  # the search ends at once, with the empty plan

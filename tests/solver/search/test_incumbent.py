@@ -209,6 +209,7 @@ def wrong_goal(monkeypatch):
     monkeypatch.setattr(RoundModel, "__post_init__", post_init)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "snapshot, inject, prefer",
     [

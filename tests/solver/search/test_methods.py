@@ -43,6 +43,7 @@ def value_and_bound(*, bound=6, interrupted=False):
     return search.state.value(SCHEDULED), search.bounds[SCHEDULED]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("small_model", [1000, 0], ids=["small model", "large model"])
 @pytest.mark.parametrize(
     "methods, expected",

@@ -32,6 +32,7 @@ def _repository(tmp_path, monkeypatch):
     Path("my placements.csv").write_text("pod,node\np,a\n")
 
 
+@pytest.mark.slow
 def test_check_runs_stored_scheduler_in_moved_repository_from_another_folder(tmp_path, monkeypatch):
     regress("init", "ci/rounds", "c.yaml", SCHEDULER, "--workers=1")
     monkeypatch.chdir(tmp_path)

@@ -282,6 +282,7 @@ def test_answer_is_open_without_time():
     assert (answer.answer, answer.complete, answer.suggestions) == ("open", False, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("limit", [1, 3, 8, 20])
 def test_no_expensive_call_starts_after_the_time_limit(monkeypatch, limit):
     """The fake clock shows the number of expensive calls so far, so each of them takes one second."""

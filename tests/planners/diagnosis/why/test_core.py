@@ -405,6 +405,7 @@ def unchecked_or_wrong(snapshot):
     return problems
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["why-four-wait", "guard-service", "rack-gang-dead-end"])
 def test_core_has_no_redundant_rule(name):
     assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []

@@ -157,12 +157,14 @@ def test_admission_repacks_moved_pods_into_exact_gaps():
     assert (state.value("scheduled[priority=0]"), state.value("moves")) == (10, 2 * 30)
 
 
+@pytest.mark.slow
 def test_admission_moves_pods_of_other_nodes_to_make_way():
     snapshot = loaded("62", "62", "4", pending=[pod("large").req(cpu="10")])
     state = run_local_search(snapshot, MoveRequest(goal="admit"), work=0.1)
     assert (state.value("scheduled[priority=0]"), state.value("moves")) == (1, 2)
 
 
+@pytest.mark.slow
 def test_admission_stays_within_the_move_limit():
     snapshot = loaded("11", "11", "11", pending=[pod(f"large{k}").req(cpu="10") for k in range(2)])
     state = run_local_search(snapshot, MoveRequest(goal="admit", max_moves=3), work=0.1)
