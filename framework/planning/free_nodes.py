@@ -21,9 +21,9 @@ from ...models.moves import MoveOptions
 from ..build import build_cluster
 from ..rules.movable import movable, replacement_requests
 from ..rules.protection import protected_nodes
-from ..state.moves import Bind, Move
+from ..state.moves import Move
 from ..state.state import State
-from .moves.batches import move_all
+from .moves.batches import empty_one_by_one
 from .moves.moving import move_cluster_from
 
 if TYPE_CHECKING:
@@ -196,16 +196,11 @@ def _empty_by_first_fit(
         feasible = feasible[fits[feasible]]
         return int(feasible[rank[feasible].argmin()]) if len(feasible) else -1
 
-    state, in_use = State.initial(cluster), ~movable_pods.free
-    moves: list[Move] = []
-    receivers: set[int] = set()
-    for node in nodes:
-        pods = sorted(movable_pods.by_node[node], key=lambda i: ((-cluster.usage[i]).tolist(), i))
-        if node in receivers or not rules.replacement_by_pod.keys() >= set(pods):
-            continue
-        in_use[node] = False
-        state, steps = move_all(rules, state, pods, in_use, first_fit)
-        in_use[node] = steps is None
-        moves += steps or ()
-        receivers.update(step.node for step in steps or () if isinstance(step, Bind))
-    return int((~in_use & ~movable_pods.free).sum()), tuple(moves)
+    candidates = (
+        (node, sorted(movable_pods.by_node[node], key=lambda i: ((-cluster.usage[i]).tolist(), i)))
+        for node in nodes
+        if rules.replacement_by_pod.keys() >= set(movable_pods.by_node[node])
+    )
+    in_use = ~movable_pods.free
+    moves = empty_one_by_one(rules, State.initial(cluster), candidates, in_use, first_fit, len(cluster.pods))
+    return int((~in_use & ~movable_pods.free).sum()), moves

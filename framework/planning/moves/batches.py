@@ -170,6 +170,33 @@ def move_all(
     return (mover.state, [*mover.changes]) if mover.run_without_retries(pods) else (mover.undo(), None)
 
 
+def empty_one_by_one(
+    rules: MoveRules,
+    state: State,
+    candidates: Iterable[tuple[int, list[int]]],
+    in_use: Bools,
+    choice: NodeChoice,
+    max_moves: int,
+) -> tuple[Move, ...]:
+    """Move all pods of each candidate node to the nodes `in_use`, or none; keep that mask up to date.
+
+    No pod moves twice, so a node that receives one stays. `state` is used up.
+    """
+    moves: list[Move] = []
+    receivers: set[int] = set()
+    for node, pods in candidates:
+        if node in receivers or len(pods) > max_moves:
+            continue
+        in_use[node] = False
+        state, steps = move_all(rules, state, pods, in_use, choice)
+        in_use[node] = steps is None
+        if steps is not None:
+            moves += steps
+            max_moves -= len(pods)
+            receivers.update(step.node for step in steps if isinstance(step, Bind))
+    return tuple(moves)
+
+
 def _reverse(state: State, binds: Sequence[Bind], sources: Mapping[int, int]) -> None:
     """Undo the last batch."""
     for bind in reversed(binds):

@@ -13,6 +13,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.planning.packing import first_node
+from ....framework.state.moves import bound_nodes
 from ...disruption.rebalance.decoding import outcome_of, passes_replay
 from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import freed_nodes
@@ -58,7 +59,7 @@ def one_by_one(
     # Buying a node changes the indices of pods and nodes, so they pass from round to round by name.
     first_cluster = purchase_round.move_round.cluster
     plan = _plan_after(purchase_round, list(purchase_round.greedy_moves))
-    receiving_nodes = {node for _, _, node in purchase_round.moves_by_name(plan.moves)}
+    receiving_nodes = {first_cluster.node_names[node] for node in bound_nodes(plan.moves).values()}
     round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
     cheapest_first = sorted(enumerate(catalogue.offers), key=lambda item: item[1].price)
 
@@ -72,8 +73,9 @@ def one_by_one(
                 return
             if catalogue.allows(counts_with_offer):
                 larger = round_after(counts_with_offer)
-                named_moves = current.purchase.moves_by_name(current.moves)
-                yield _plan_after(larger, larger.moves_by_index(named_moves))
+                yield _plan_after(
+                    larger, [larger.renumbered(move, current.purchase) for move in current.moves]
+                )
 
     for node_index, pods in candidates(purchase_round.problem):
         name = first_cluster.node_names[node_index]
@@ -90,6 +92,6 @@ def one_by_one(
             # A new node may add a spread domain, or DaemonSet pods, that make an earlier binding invalid.
             if steps is not None and (purchase is plan.purchase or passes_replay(purchase.problem, moves)):
                 plan = _PartialPlan(purchase, moves + steps, after, destinations)
-                receiving_nodes.update(node for _, _, node in purchase.moves_by_name(steps))
+                receiving_nodes.update(cluster.node_names[node] for node in bound_nodes(steps).values())
                 break
     return plan.purchase, plan.moves

@@ -15,12 +15,12 @@ import numpy as np
 
 from ....encoders.build import build_problem
 from ....framework.dra.index import claim_keys
-from ....framework.state.moves import Bind, Deallocate, Leave, Mark
+from ....framework.state.moves import Bind, Deallocate
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ...disruption.rebalance.round import MoveRequest, MoveRound, move_round
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Mapping
 
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
@@ -28,9 +28,6 @@ if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
     from ..provision.trial import Counts, ExpandedCluster, ProvisioningProblem
-
-    Named = tuple[type[Move], str, str]
-    """A move by names: its kind, its pod (or claim), and the node of a binding."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -143,30 +140,12 @@ class PurchaseRound:
         outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=self._listener)
         return tuple(outcome.moves) if outcome.admissible else ()
 
-    def moves_by_name(self, moves: Iterable[Move]) -> list[Named]:
-        """Return moves with names in place of indices, which change from one purchase to the next."""
-        cluster = self.move_round.cluster
-        named_moves: list[Named] = []
-        for move in moves:
-            match move:
-                case Bind(pod, node):
-                    named_moves.append((Bind, cluster.pods[pod].key, cluster.node_names[node]))
-                case Mark(pod) | Leave(pod):
-                    named_moves.append((type(move), cluster.pods[pod].key, ""))
-                case Deallocate(claim):
-                    named_moves.append((Deallocate, claim_keys(cluster)[claim], ""))
-        return named_moves
-
-    def moves_by_index(self, moves: Iterable[Named]) -> list[Move]:
-        """Convert the result of `moves_by_name`, possibly from another purchase, to this round's indices."""
-        cluster = self.move_round.cluster
-        indexed_moves: list[Move] = []
-        for kind, key, node in moves:
-            if kind is Deallocate:
-                indexed_moves.append(Deallocate(claim_keys(cluster).index(key)))
-            elif kind is Bind:
-                indexed_moves.append(Bind(cluster.pod_index[key], cluster.node_index[node]))
-            else:
-                i = cluster.pod_index[key]
-                indexed_moves.append(Mark(i) if kind is Mark else Leave(i))
-        return indexed_moves
+    def renumbered(self, move: Move, source: PurchaseRound) -> Move:
+        """Return a move of another purchase's round with the indices of this one."""
+        old, new = source.move_round.cluster, self.move_round.cluster
+        if isinstance(move, Deallocate):
+            return Deallocate(claim_keys(new).index(claim_keys(old)[move.claim]))
+        pod = new.pod_index[old.pods[move.pod].key]
+        if isinstance(move, Bind):
+            return Bind(pod, new.node_index[old.node_names[move.node]])
+        return type(move)(pod)

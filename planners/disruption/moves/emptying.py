@@ -91,11 +91,8 @@ class NodeEmptier:
         self._group_size = task.nodes_at_a_time or 1  # how many nodes are emptied together
         # How often each node has failed on its own; nodes with fewer failures come first.
         self._failures: Counter[int] = Counter()
-        n = move_cluster.cluster.n_nodes
-        self._uncordoned = np.ones(n, dtype=np.bool_)
-        self._uncordoned[list(task.initially_cordoned)] = False
-        self._needs_no_drain = np.ones(n, dtype=np.bool_)
-        self._needs_no_drain[list(task.nodes)] = False
+        self._uncordoned = move_cluster.nodes_except(task.initially_cordoned)
+        self._needs_no_drain = move_cluster.nodes_except(task.nodes)
         self._node_choosers = [
             preferring_nodes(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
         ]

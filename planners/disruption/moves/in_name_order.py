@@ -13,8 +13,6 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-import numpy as np
-
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
 from ....framework.planning.moves.batches import remove_pod
@@ -62,8 +60,7 @@ class InNameOrder:
         self._move_cluster = task.move_cluster
         self._task = task
         self._state = task.start()
-        self._uncordoned = np.ones(task.move_cluster.cluster.n_nodes, dtype=np.bool_)
-        self._uncordoned[list(task.initially_cordoned)] = False
+        self._uncordoned = task.move_cluster.nodes_except(task.initially_cordoned)
         # All uncordoned nodes count as preferred, so only scores decide. The mask is later changed in place.
         self._choose = preferring_nodes(by_scores, self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.

@@ -71,16 +71,10 @@ def relocations(problem: Problem, solution: Solution, *, cancel: bool = True) ->
         Whether an eviction and a binding of the same class on the same node cancel out, so that the pod
         stays. The final state is the same either way.
     """
-    counts = Counter(solution.counts)
-    evictions = Counter(solution.evictions)
-    if cancel:
-        for class_index, victim_classes in movable_by_class(problem).items():
-            for victim_class in victim_classes:
-                n_cancelled = min(evictions[victim_class.index], counts[class_index, victim_class.node])
-                evictions[victim_class.index] -= n_cancelled
-                counts[class_index, victim_class.node] -= n_cancelled
-    evicted = sorted(pod for each in problem.victims for pod in each.pods[: evictions[each.index]])
-    return Relocations(tuple(evicted), {key: number for key, number in sorted(counts.items()) if number})
+    evicted = sorted(pod for v in problem.victims for pod in v.pods[: solution.evictions.get(v.index, 0)])
+    counts = {key: number for key, number in sorted(solution.counts.items()) if number}
+    matched = match_evictions_to_bindings(problem, evicted, counts) if cancel else None
+    return matched or Relocations(tuple(evicted), counts)
 
 
 def match_evictions_to_bindings(
@@ -103,7 +97,7 @@ def match_evictions_to_bindings(
             pods = [pod for pod in victim_class.pods if pod in evictable]
             n_staying = min(len(pods), bindings[class_index, victim_class.node])
             bindings[class_index, victim_class.node] -= n_staying
-            evicted += pods[n_staying:]
+            evicted += pods[: len(pods) - n_staying]
             n_replacements += len(pods) - n_staying
         nodes = nodes_by_class[class_index]
         n_bindings = sum(bindings[class_index, node] for node in nodes)
@@ -122,9 +116,4 @@ def match_evictions_to_bindings(
 
 def has_redundant_move(problem: Problem, solution: Solution) -> bool:
     """Whether a pod leaves a node that receives a pod of its class."""
-    return any(
-        solution.evictions.get(victim_class.index, 0)
-        and solution.counts.get((class_index, victim_class.node), 0)
-        for class_index, victim_classes in movable_by_class(problem).items()
-        for victim_class in victim_classes
-    )
+    return relocations(problem, solution) != relocations(problem, solution, cancel=False)

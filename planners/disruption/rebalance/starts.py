@@ -7,13 +7,13 @@ picks one of a pod's feasible nodes.
 
 from __future__ import annotations
 
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.planning.moves.batches import move_all
+from ....framework.planning.moves.batches import empty_one_by_one, move_all
 from ....framework.planning.packing import first_node
-from ....framework.state.moves import Bind
 from ....solver.deadline import NEVER
 from .value import freed_nodes
 
@@ -36,8 +36,6 @@ def empty_nodes_greedily(
 ) -> tuple[Move, ...]:
     """Empty nodes one by one, the least loaded first, as Karpenter's single-node consolidation does.
 
-    A node is emptied completely or left alone. No pod moves twice, so a node that receives one stays.
-
     Parameters
     ----------
     only : sequence of int, optional
@@ -45,31 +43,15 @@ def empty_nodes_greedily(
     """
     mobility = problem.mobility
     assert mobility is not None
-    state = problem.state.copy()
-    moves: list[Move] = []
-    in_use = ~freed_nodes(problem.cluster, mobility, state)  # only these may receive pods
-    must_stay: set[int] = set()  # nodes that are not to be emptied
-    if only is not None:
+    in_use = ~freed_nodes(problem.cluster, mobility, problem.state)  # only these may receive pods
+    # The nodes are filtered lazily, so each test sees the nodes that are still in use.
+    nodes: Iterator[tuple[int, list[int]]] = takewhile(lambda _: not deadline.expired, candidates(problem))
+    if only is None:
+        nodes = ((node, pods) for node, pods in nodes if not mobility.is_group_at_min_size(node, in_use))
+    else:  # the caller has already respected the minimum sizes of node groups
         in_use = ~np.isin(np.arange(len(in_use)), only)
-        must_stay.update(np.flatnonzero(in_use).tolist())
-    moves_left = mobility.max_moves
-    for node, pods in candidates(problem):
-        if deadline.expired:
-            break
-        if node in must_stay or len(pods) > moves_left:
-            continue
-        # With `only`, the caller has already respected the minimum sizes of node groups.
-        if only is None and mobility.is_group_at_min_size(node, in_use):
-            continue
-        in_use[node] = False
-        state, steps = try_moving(problem, state, pods, in_use, choose)
-        if steps is None:
-            in_use[node] = True
-            continue
-        moves += steps
-        moves_left -= len(pods)
-        must_stay.update(step.node for step in steps if isinstance(step, Bind))
-    return tuple(moves)
+        nodes = ((node, pods) for node, pods in nodes if not in_use[node])
+    return empty_one_by_one(mobility.rules, problem.state.copy(), nodes, in_use, choose, mobility.max_moves)
 
 
 def try_moving(
