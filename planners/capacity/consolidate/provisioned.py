@@ -34,6 +34,8 @@ _MOVES_SHARE: Final = 0.15
 _TRIALS_PER_TURN: Final = 6
 # The most nodes by which a random set differs from those that the best plan removes.
 _MAX_CHANGED_NODES: Final = 4
+# It gives up after this many sets without a better plan, plus as many as it had tried before the last one.
+_PATIENCE: Final = 5
 
 
 class Provisioning(Method):
@@ -49,6 +51,7 @@ class Provisioning(Method):
         super().__init__(state)
         self._joint_model = joint
         self._tried: set[frozenset[str]] = set()
+        self._last_best, self._max_sets = state.best, _PATIENCE
         self._random = Random(state.options.seed)
         cluster, mobility = state.problem.cluster, state.problem.mobility
         assert mobility is not None
@@ -78,9 +81,11 @@ class Provisioning(Method):
         return _SHARE * self.state.options.time_limit
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Buy nodes for one set, and search the moves; return whether an untried set may be left."""
+        """Buy nodes for one set, and search the moves; return whether another set is worth trying."""
         state, removed = self.state, self._next_removal()
-        if removed in self._tried:
+        if state.best is not self._last_best:
+            self._last_best, self._max_sets = state.best, 2 * len(self._tried) + _PATIENCE
+        if removed in self._tried or len(self._tried) >= self._max_sets:
             return False
         share = _SHARE if self._tried else max(_SHARE, _MAX_FIRST_SHARE * self.pending_share)
         self._tried.add(removed)

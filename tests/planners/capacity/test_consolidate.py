@@ -344,3 +344,17 @@ def test_provisioning_alone_finds_a_mixed_purchase(monkeypatch, home):
     objects = [existing_node("a", "huge", cpu="16"), *(item.on(home) for item in pods)] if home else pods
     answer = run_consolidate(objects, [SMALL, LARGE, node_group("huge", "16", 20)])
     assert (answer.optimal.price, answer.waiting) == (7, ())
+
+
+@pytest.mark.slow
+def test_provisioning_gives_up_if_no_set_of_nodes_gains(monkeypatch):
+    def only_provisioning(state, purchases):
+        return [Provisioning(state, joint_search.JointModel(state))]
+
+    monkeypatch.setattr(search_module, "methods", only_provisioning)
+    names = [f"n{k}" for k in range(30)]
+    pods = [ONE.named(name).req(cpu="4").on(name) for name in names]
+    answer = run_consolidate([*(existing_node(name, "large") for name in names), *pods], [LARGE])
+    [turns] = (method.turns for method in answer.methods if method.name == "provisioning")
+    assert (answer.status, answer.optimal.price) == ("FEASIBLE", 90)
+    assert turns <= 6
