@@ -3,8 +3,9 @@
 from typing import Final
 
 from ..models.errors import InputError
-from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, StatefulSet
+from ..models.kubernetes.controllers import DaemonSet, Job
 from ..models.kubernetes.meta import KubeObject
+from ..models.lifecycle.owners import Owners, PodOwner, workloads_in
 from ..models.snapshot import Snapshot
 from ..models.validation import title
 
@@ -20,7 +21,7 @@ def desired_pods(item: KubeObject) -> int:
     """Return how many pods a workload keeps at a time; 0 for other objects."""
     if isinstance(item, Job):
         return 1 if item.spec.parallelism is None else item.spec.parallelism
-    return item.spec.replicas if isinstance(item, (Deployment, ReplicaSet, StatefulSet)) else 0
+    return item.spec.replicas if isinstance(item, PodOwner) and not isinstance(item, Job | DaemonSet) else 0
 
 
 def check_pod_limit(snapshot: Snapshot, file: str) -> None:
@@ -31,14 +32,9 @@ def check_pod_limit(snapshot: Snapshot, file: str) -> None:
     InputError
         Naming the workload that exceeds the limit.
     """
-    total = 0
-    for item in (
-        *snapshot.deployments,
-        *snapshot.stateful_sets,
-        *snapshot.jobs,
-        *(each for each in snapshot.replica_sets if each.metadata.controller is None),
-    ):
-        total += desired_pods(item)
+    total, owners = 0, Owners(snapshot)
+    for item in workloads_in(snapshot):
+        total += 0 if owners.of(item) else desired_pods(item)
         if total > MAX_PODS:
             message = f"would bring the workloads to {total} pods; the limit is {MAX_PODS}"
             raise InputError(file, title(item), "spec", message)

@@ -30,7 +30,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
 from ..models.lifecycle.daemons import is_daemon, keeps_node_in_use
 from ..models.lifecycle.node_factory import NodeFactory
-from ..models.lifecycle.owners import with_spec
+from ..models.lifecycle.owners import with_metadata, with_spec
 from .agenda import EARLY
 from .daemons import Daemons
 from .live_cluster import LiveCluster, LiveState
@@ -96,7 +96,7 @@ class _NodeGroupState:
         name = f"{self.settings.name}-{number}"
         node = self.factory.create(name)
         labels = {**node.metadata.labels, GROUP_LABEL: self.settings.name}
-        return node.model_copy(update={"metadata": node.metadata.model_copy(update={"labels": labels})})
+        return with_metadata(node, labels=labels)
 
 
 @dataclass(frozen=True, slots=True)

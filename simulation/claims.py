@@ -16,6 +16,7 @@ from ..models.kubernetes.resource_api import (
 )
 from ..models.kubernetes.scheduling import PodGroup
 from ..models.lifecycle.new_claims import device_claim
+from ..models.lifecycle.owners import with_status
 from .agenda import LATE
 from .world import World
 
@@ -50,8 +51,7 @@ class ClaimController:
         group = self._group(pod)
         shared = group.spec.resource_claims if group else ()
         if group and (statuses := self._create(group, shared)) != group.status.resource_claim_statuses:
-            status = group.status.model_copy(update={"resource_claim_statuses": statuses})
-            self._world.change(group, group.model_copy(update={"status": status}))
+            self._world.change(group, with_status(group, resource_claim_statuses=statuses))
         pod_entries = (entry for entry in pod.spec.resource_claims if entry not in shared)
         self._world.edit(pod, resource_claim_statuses=self._create(pod, pod_entries))
 
@@ -84,8 +84,7 @@ class ClaimController:
             return False
         result = AllocationResult.model_validate({"devices": {"results": allocation.document()}})
         result = result.model_copy(update={"node_selector": allocation.selector})
-        status = claim.status.model_copy(update={"allocation": result})
-        self._world.change(claim, claim.model_copy(update={"status": status}))
+        self._world.change(claim, with_status(claim, allocation=result))
         return True
 
     def prepare(self, key: str, allocation: Allocation) -> None:
@@ -104,15 +103,13 @@ class ClaimController:
         for claim in self.of(pod):
             if reference not in claim.status.reserved_for:
                 reserved = (*claim.status.reserved_for, reference)
-                status = claim.status.model_copy(update={"reserved_for": reserved})
-                self._world.change(claim, claim.model_copy(update={"status": status}))
+                self._world.change(claim, with_status(claim, reserved_for=reserved))
 
     def deallocate(self, key: str) -> None:
         """Clear a claim's allocation and reservations."""
         claim = self._world.objects.get(ResourceClaim, key)
         if claim is not None:
-            status = claim.status.model_copy(update={"allocation": None, "reserved_for": ()})
-            self._world.change(claim, claim.model_copy(update={"status": status}))
+            self._world.change(claim, with_status(claim, allocation=None, reserved_for=()))
 
     def of(self, pod: Pod) -> list[ResourceClaim]:
         """Return the existing claims of a pod."""

@@ -16,6 +16,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.workload_kinds import SCALABLE_KINDS
 from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
+from ..models.lifecycle.owners import with_status
 from .live_cluster import LivePdbTracker
 from .world import World
 
@@ -105,8 +106,12 @@ class Disruptions:
             for name, when in stored.status.disrupted_pods.items()
             if name in names and world.now - when < DELETION_TIMEOUT
         }
-        status = stored.status.model_copy(update={"disruptions_allowed": None, "disrupted_pods": disrupted})
-        [counted] = fill_status([stored.model_copy(update={"status": status})], pods, world.owners, world.now)
+        [counted] = fill_status(
+            [with_status(stored, disruptions_allowed=None, disrupted_pods=disrupted)],
+            pods,
+            world.owners,
+            world.now,
+        )
         world.objects.put(counted)
         return counted
 

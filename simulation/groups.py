@@ -37,6 +37,7 @@ from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod, PodSchedulingGate
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ..models.lifecycle.owners import with_spec, with_status
 from ..models.snapshot import Snapshot
 from .effects import Effects
 from .listeners import PodLocation
@@ -312,7 +313,7 @@ def _gated(pod: Pod) -> Pod:
     """Return a pending pod with a scheduling gate, so that the cycle does not try it."""
     if pod.spec.node_name or pod.spec.scheduling_gates:
         return pod
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update={"scheduling_gates": (_GATE,)})})
+    return with_spec(pod, scheduling_gates=(_GATE,))
 
 
 # -- conditions of groups --
@@ -361,5 +362,4 @@ def _set_condition(world: World, item: PodGroup | CompositePodGroup, condition: 
         return
     subject = {"podGroup" if isinstance(item, PodGroup) else "compositePodGroup": item.key}
     world.record.write(f"{item.kind}Condition", **subject, status=condition.status, reason=condition.reason)
-    status = item.status.model_copy(update={"conditions": conditions})
-    world.change(item, item.model_copy(update={"status": status}))
+    world.change(item, with_status(item, conditions=conditions))

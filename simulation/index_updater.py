@@ -31,6 +31,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
+from ..models.lifecycle.owners import with_status
 from ..models.snapshot import Snapshot
 from .live_cluster import LiveCluster, LiveState
 from .shapes import Shapes
@@ -372,8 +373,7 @@ class IndexUpdater:
         # A PDB's status changes without a rebuild, so the index must not keep its `disrupted_pods`.
         # `Disruptions.pdb_tracker` reads the current ones for each preemption.
         uncharged = tuple(
-            budget.model_copy(update={"status": budget.status.model_copy(update={"disrupted_pods": {}})})
-            for budget in self._objects.all(PodDisruptionBudget)
+            with_status(budget, disrupted_pods={}) for budget in self._objects.all(PodDisruptionBudget)
         )
         snapshot = snapshot_of_store(self._objects, self._base, self._now(), pod_disruption_budgets=uncharged)
         cluster = LiveCluster(replace(snapshot, pods=tuple(slot_pods)))

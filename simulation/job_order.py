@@ -8,6 +8,7 @@ from collections import Counter
 from ..models.kubernetes import jobset, kueue
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.pod import Pod
+from ..models.lifecycle.owners import with_spec
 
 
 def has_simulated_order(item: CustomWorkload) -> bool:
@@ -48,8 +49,7 @@ class JobOrder:
         """Return the JobSet with the Jobs that are due in `spec.starting`; None if there are none."""
         if not (due := self._due()):
             return None
-        spec = self._workload.spec.model_copy(update={"starting": due})
-        return self._workload.model_copy(update={"spec": spec})
+        return with_spec(self._workload, starting=due)
 
     def _due(self) -> tuple[str, ...]:
         return tuple(

@@ -11,6 +11,7 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup
 from ..models.lifecycle.jobs import desired_pods, has_ended, index_marks, job_labels, retries_left
+from ..models.lifecycle.owners import with_status
 from ..models.lifecycle.surplus import surplus_pods
 from .disruptions import Disruptions, is_deletion
 from .owned_pods import OwnedPods
@@ -97,4 +98,4 @@ class Jobs:
         """Return a Job with the number of its pods that have succeeded so far."""
         if not (done := self._progress[job.key].succeeded):
             return job
-        return job.model_copy(update={"status": job.status.model_copy(update={"succeeded": done})})
+        return with_status(job, succeeded=done)

@@ -8,10 +8,13 @@ from typing import Final
 
 from ..framework.events.changes import identity
 from ..models.kubernetes.annotations import RUNS_FOR
-from ..models.kubernetes.meta import Condition, KubeObject
-from ..models.kubernetes.node import Node, Taint
+from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
-from ..models.lifecycle.eviction import UNREACHABLE, UNREACHABLE_TAINTS, seconds_on_unreachable_node
+from ..models.lifecycle.eviction import (
+    seconds_on_unreachable_node,
+    with_reachability,
+)
 from .agenda import EARLY, NORMAL
 from .disruptions import Disruptions
 from .listeners import PodLocation
@@ -124,8 +127,7 @@ class Kubelet:
     def _make_unreachable(self, node: Node) -> None:
         world = self._world
         self._unreachable_since[node.name] = world.clock.now
-        ready = Condition(type="Ready", status="Unknown", reason="NodeStatusUnknown")
-        world.change(node, _changed_node(node, (*_other_taints(node), *UNREACHABLE_TAINTS), ready))
+        world.change(node, with_reachability(node, reachable=False))
         since = self._unreachable_since[node.name]
         for pod in world.objects.pods_on(node.name).values():
             seconds = seconds_on_unreachable_node(pod, world.delays.unreachable_toleration / _SECOND)
@@ -145,8 +147,7 @@ class Kubelet:
     def _recover(self, node: Node) -> None:
         """Make a node reachable, and catch up on the removals, completions and starts that it missed."""
         del self._unreachable_since[node.name]
-        ready = Condition(type="Ready", status="True", reason="KubeletReady")
-        self._world.change(node, _changed_node(node, _other_taints(node), ready))
+        self._world.change(node, with_reachability(node, reachable=True))
         for pod in list(self._world.objects.pods_on(node.name).values()):
             key, uid = pod.key, identity(pod)
             if pod.is_terminating:
@@ -156,17 +157,3 @@ class Kubelet:
                 self._finish(key, uid)
             elif pod.status.phase != "Running":
                 self._start(key, uid)
-
-
-def _other_taints(node: Node) -> tuple[Taint, ...]:
-    return tuple(taint for taint in node.spec.taints if taint.key != UNREACHABLE)
-
-
-def _changed_node(node: Node, taints: tuple[Taint, ...], ready: Condition) -> Node:
-    others = tuple(c for c in node.status.conditions if c.type != "Ready")
-    return node.model_copy(
-        update={
-            "spec": node.spec.model_copy(update={"taints": taints}),
-            "status": node.status.model_copy(update={"conditions": (*others, ready)}),
-        }
-    )

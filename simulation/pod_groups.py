@@ -27,7 +27,7 @@ from ..models.kubernetes.scheduling import (
     WorkloadTemplateReference,
 )
 from ..models.lifecycle.gang_marks import has_gang_marks
-from ..models.lifecycle.owners import owned_by
+from ..models.lifecycle.owners import is_controller, owned_by, owner_key
 from .agenda import LATE
 from .world import World
 
@@ -138,10 +138,5 @@ class PodGroups:
         """Delete the groups that were created for a deleted object."""
         objects = self._world.objects
         for group in (*objects.all(PodGroup), *objects.all(CompositePodGroup)):
-            ref = group.metadata.controller
-            if (
-                ref is not None
-                and group.namespace == owner.namespace
-                and (ref.kind, ref.name, ref.uid) == (owner.kind, owner.name, owner.metadata.uid)
-            ):
+            if owner_key(group) == (owner.kind, owner.key) and is_controller(owner, group):
                 self._world.change(group, None)

@@ -112,11 +112,8 @@ def _families(run: Simulation) -> list[_MetricFamily]:
             "Queueing hint evaluations, by plugin, event and verdict.",
             hints,
         ),
-        _MetricFamily(
-            "scheduler_preemption_attempts_total",
-            "counter",
-            "Attempts to preempt pods.",
-            [_Sample("", {}, metrics.preemption_attempts)],
+        _counter(
+            "scheduler_preemption_attempts_total", "Attempts to preempt pods.", metrics.preemption_attempts
         ),
         _MetricFamily(
             "scheduler_preemption_victims",
@@ -145,11 +142,10 @@ def _families(run: Simulation) -> list[_MetricFamily]:
                 for (method, code), number in sorted(metrics.evictions.items())
             ],
         ),
-        _MetricFamily(
+        _counter(
             "kubestow_queueing_hint_evaluations_total",
-            "counter",
             "Hint function calls; pods that are equivalent for a plugin share one call.",
-            [_Sample("", {}, counts.evaluations)],
+            counts.evaluations,
         ),
         _counter(
             "scheduler_pod_scheduled_after_flush_total",

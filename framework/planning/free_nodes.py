@@ -21,7 +21,6 @@ from ...models.moves import MoveOptions
 from ..build import build_cluster
 from ..rules.movable import movable, replacement_requests
 from ..rules.protection import protected_nodes
-from ..state.moves import Move
 from ..state.state import State
 from .moves.batches import empty_one_by_one
 from .moves.moving import move_cluster_from
@@ -32,6 +31,7 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
     from ..definitions.arrays import Bools, Ints
     from ..index.cluster import Cluster
+    from ..state.moves import Move
     from .moves.rules import MoveRules
 
 MAX_MOVES: Final = 2000

@@ -15,6 +15,7 @@ from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.quantity import parse_quantity
 from ...models.kubernetes.requests import in_units
 from ...models.kubernetes.resource_api import DeviceClass, ResourceSlice
+from ...models.lifecycle.owners import with_status
 
 if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
@@ -121,4 +122,4 @@ def _with_totals(node: Node, system: str, cards: list[Card]) -> Node:
         plugin.percentage: 100 * len(cards),
     }
     allocatable = node.status.allocatable | {name: parse_quantity(total) for name, total in totals.items()}
-    return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": allocatable})})
+    return with_status(node, allocatable=allocatable)

@@ -6,6 +6,7 @@ from dataclasses import replace
 from ...models.errors import InputError
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.volcano import HyperNode, MemberSelector
+from ...models.lifecycle.owners import with_metadata
 from ...models.snapshot import Snapshot
 
 
@@ -37,8 +38,7 @@ def with_tier_labels(snapshot: Snapshot) -> Snapshot:
                 member_nodes |= nodes_by_hypernode[name]
         labels = {tier_label(tier): item.name for tier in tiers if tier >= item.spec.tier}
         for node in map(nodes.__getitem__, member_nodes):
-            meta = node.metadata.model_copy(update={"labels": node.metadata.labels | labels})
-            nodes[node.name] = node.model_copy(update={"metadata": meta})
+            nodes[node.name] = with_metadata(node, labels=node.metadata.labels | labels)
     return replace(snapshot, nodes=tuple(nodes.values()))
 
 

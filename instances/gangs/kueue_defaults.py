@@ -13,7 +13,7 @@ from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kueue_queues import LocalQueue
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
-from ...models.lifecycle.owners import Owners, owner_key
+from ...models.lifecycle.owners import Owners, owner_key, with_metadata
 from ...models.snapshot import Snapshot
 from .translation import annotation_or_label
 
@@ -59,7 +59,7 @@ class DefaultQueues:
         if item.namespace not in self._namespaces or annotation_or_label(item, kueue.QUEUE):
             return item
         labels = item.metadata.labels | {kueue.QUEUE: kueue.DEFAULT_QUEUE}
-        return item.model_copy(update={"metadata": item.metadata.model_copy(update={"labels": labels})})
+        return with_metadata(item, labels=labels)
 
     @cached_property
     def _running(self) -> set[tuple[str, str]]:

@@ -118,11 +118,7 @@ def _translated_alone(
     )
     custom = [_one_new_unit(item) if isinstance(item, CustomWorkload) else item for item in custom]
     # A suspended Job is one that waits for admission, which is how the translation must see the new job.
-    suspended_jobs = (
-        job.model_copy(update={"spec": job.spec.model_copy(update={"suspend": True})})
-        for job in sources
-        if isinstance(job, Job)
-    )
+    suspended_jobs = (with_spec(job, suspend=True) for job in sources if isinstance(job, Job))
     return translated(
         replace(
             snapshot,

@@ -30,7 +30,7 @@ from ...models.kubernetes.pod import (
 )
 from ...models.kubernetes.queueing import UNQUEUED, Caveat, Queueing
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ...models.lifecycle.owners import stable_uid, with_spec
+from ...models.lifecycle.owners import stable_uid, with_metadata, with_spec, with_status
 from ...models.lifecycle.pod_factory import from_template, with_new_pods
 from ...models.validation import title
 from ..notes.unmodelled import with_pod_count
@@ -268,9 +268,7 @@ class Translation:
         """Give a pod a ResourceClaim that does not exist in the cluster, and mark it as needing admission."""
         pod = self.current(pod)
         statuses = (*pod.status.resource_claim_statuses, claim_status)
-        self._edited[pod.key] = pod.model_copy(
-            update={"status": pod.status.model_copy(update={"resource_claim_statuses": statuses})}
-        )
+        self._edited[pod.key] = with_status(pod, resource_claim_statuses=statuses)
         self.edit_at_admission(pod, resource_claims=(*pod.spec.resource_claims, entry))
 
     def protect_from_eviction(self, pods: Iterable[Pod]) -> None:
@@ -280,13 +278,11 @@ class Translation:
     def label(self, pod: Pod, key: str, value: str) -> None:
         """Add a label to a pod."""
         pod = self.current(pod)
-        meta = pod.metadata.model_copy(update={"labels": pod.metadata.labels | {key: value}})
-        self._edited[pod.key] = pod.model_copy(update={"metadata": meta})
+        self._edited[pod.key] = with_metadata(pod, labels=pod.metadata.labels | {key: value})
 
     def _annotate(self, pods: Iterable[Pod], key: str) -> None:
         for pod in map(self.current, pods):
-            meta = pod.metadata.model_copy(update={"annotations": pod.metadata.annotations | {key: "true"}})
-            self._edited[pod.key] = pod.model_copy(update={"metadata": meta})
+            self._edited[pod.key] = with_metadata(pod, annotations=pod.metadata.annotations | {key: "true"})
 
     def inherit_priority(self, pods: Iterable[Pod], class_name: str) -> None:
         """Give a group's priority to the members that have no PriorityClass."""

@@ -17,7 +17,7 @@ from ...models.kubernetes.label_selectors import LabelSelector
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.kubernetes.volumes import Volume
-from ...models.lifecycle.owners import Owners, owner_key
+from ...models.lifecycle.owners import Owners, owner_key, with_spec
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
@@ -188,14 +188,12 @@ def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
         for k, claim in enumerate(claims)
     ]
     for name, task in _tasks(job.spec).items():
-        spec = task.template.spec.model_copy(
-            update={
-                "volumes": (*task.template.spec.volumes, *volumes),
-                "scheduler_name": job.spec.scheduler_name or "volcano",
-                "priority_class_name": task.template.spec.priority_class_name or job.spec.priority_class_name,
-            }
+        template = with_spec(
+            task.template,
+            volumes=(*task.template.spec.volumes, *volumes),
+            scheduler_name=job.spec.scheduler_name or "volcano",
+            priority_class_name=task.template.spec.priority_class_name or job.spec.priority_class_name,
         )
-        template = task.template.model_copy(update={"spec": spec})
         size = task.partition_policy.partition_size if task.partition_policy else task.replicas or 1
         for first in range(0, task.replicas, size):
             labels = {

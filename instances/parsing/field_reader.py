@@ -149,6 +149,14 @@ class Section:
                 raise self.error(f"{field}[{index}]", f"must be a string, not {value!r}")
         return result
 
+    def manifests(self, field: str) -> list[dict[str, Any]]:
+        """Return a list of raw Kubernetes objects."""
+        objects = self.list_of(field)
+        for index, item in enumerate(objects):
+            if not isinstance(item, dict):
+                raise self.error(f"{field}[{index}]", "is not a Kubernetes object (a map)")
+        return objects
+
     def section(self, field: str, *, required: bool = False) -> "Section":
         """Return a nested section; an empty one if the field is absent and not required."""
         self._read.add(field)

@@ -11,6 +11,7 @@ from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
+from ...models.lifecycle.owners import with_status
 from ...models.validation import check, check_new, read
 from .unmodelled_names import with_project_fields
 
@@ -41,7 +42,7 @@ def one_object(
     if isinstance(item, Pod):
         item = default_pod(item)
         if item.status.phase is None:
-            item = item.model_copy(update={"status": item.status.model_copy(update={"phase": "Pending"})})
+            item = with_status(item, phase="Pending")
     check(item, file)
     return item
 

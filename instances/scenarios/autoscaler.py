@@ -8,6 +8,7 @@ from ...models.inputs.scenario import Autoscaler, Expander, NodeGroup
 from ...models.kubernetes.node import ZONE, Node
 from ..parsing.one_object import object_in
 from ..size_limits import MAX_NODES
+from .cluster import node_manifest
 
 if TYPE_CHECKING:
     from ..parsing.field_reader import Section
@@ -49,13 +50,7 @@ def _group(section: Section) -> NodeGroup:
     template.close()
     if not allocatable:
         raise template.error("allocatable", "required")
-    raw = {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": {**({ZONE: zone} if zone else {}), **labels}},
-        "spec": {"taints": list(taints)},
-        "status": {"allocatable": {"pods": "110", **allocatable}},
-    }
+    raw = node_manifest(name, {**({ZONE: zone} if zone else {}), **labels}, taints, allocatable)
     node = object_in(template, raw, "")
     assert isinstance(node, Node)
     group = NodeGroup(

@@ -78,7 +78,7 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
         Maps an instance's name to its input.
     """
     instance, files = section.text("instance", ""), section.texts("files")
-    objects = section.list_of("objects")
+    objects = section.manifests("objects")
     if "" in files:
         raise section.error(
             f"files[{files.index('')}]", "is not a file or folder; use '.' for the scenario's folder"
@@ -91,9 +91,6 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
         raise section.error("nodes", "cannot be added to an instance")
     if instance:
         return ClusterSource((locate(instance),), is_instance=True)
-    for index, item in enumerate(objects):
-        if not isinstance(item, dict):
-            raise section.error(f"objects[{index}]", "is not a Kubernetes object (a map)")
     return ClusterSource(tuple(str(folder / path) for path in files), (*objects, *nodes))
 
 
@@ -111,13 +108,18 @@ def _equal_nodes(section: Section) -> list[dict[str, Any]]:
     for k in range(number):
         name = f"{prefix}-{k}"
         zone = {ZONE: zones[k % len(zones)]} if zones else {}
-        nodes.append(
-            {
-                "apiVersion": "v1",
-                "kind": "Node",
-                "metadata": {"name": name, "labels": {HOST: name, **zone, **labels}},
-                "spec": {"taints": list(taints)},
-                "status": {"allocatable": {"pods": "110", **allocatable}},
-            }
-        )
+        nodes.append(node_manifest(name, {HOST: name, **zone, **labels}, taints, allocatable))
     return nodes
+
+
+def node_manifest(
+    name: str, labels: dict[str, str], taints: list[Any], allocatable: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the raw Node for a scenario's short form."""
+    return {
+        "apiVersion": "v1",
+        "kind": "Node",
+        "metadata": {"name": name, "labels": labels},
+        "spec": {"taints": list(taints)},
+        "status": {"allocatable": {"pods": "110", **allocatable}},
+    }

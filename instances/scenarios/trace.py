@@ -14,6 +14,7 @@ from ...models.inputs.scenario import SECOND, Delete, Put, TimedEvent
 from ...models.kubernetes.annotations import RUNS_FOR
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
+from ...models.lifecycle.owners import with_metadata
 from ...models.validation import title
 from ..parsing.one_object import one_object
 from ..size_limits import MAX_PODS, desired_pods
@@ -97,5 +98,4 @@ def _with_run_time(item: KubeObject, times: Mapping[str, int]) -> KubeObject:
     if not isinstance(item, Pod) or item.key not in times:
         return item
     annotations = {**item.metadata.annotations, RUNS_FOR: str(times[item.key])}
-    metadata = item.metadata.model_copy(update={"annotations": annotations})
-    return item.model_copy(update={"metadata": metadata})
+    return with_metadata(item, annotations=annotations)

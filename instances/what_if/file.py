@@ -41,7 +41,7 @@ def read_changes(file: str, raw: Any) -> ChangeSet:
     change_set = ChangeSet(
         name=top.text("name", "") or Path(file).name.split(".")[0],
         title=top.text("title", ""),
-        node_groups=tuple(_objects(top, "nodeGroups")),
+        node_groups=tuple(top.manifests("nodeGroups")),
         changes=tuple(_change(each) for each in top.sections("changes")),
     )
     top.close()
@@ -68,14 +68,6 @@ def parse_profile(file: str, content: bytes) -> dict[str, Any]:
     if section.text("kind", "") != "KubeSchedulerConfiguration":
         raise section.error("kind", "must be KubeSchedulerConfiguration")
     return dict(raw)
-
-
-def _objects(section: Section, field: str) -> list[dict[str, Any]]:
-    objects = section.list_of(field)
-    for index, item in enumerate(objects):
-        if not isinstance(item, dict):
-            raise section.error(f"{field}[{index}]", "is not a Kubernetes object (a map)")
-    return objects
 
 
 def _change(section: Section) -> Change:

@@ -11,7 +11,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.meta import Condition
-from ...models.lifecycle.eviction import UNREACHABLE, UNREACHABLE_TAINTS, seconds_on_unreachable_node
+from ...models.lifecycle.eviction import (
+    seconds_on_unreachable_node,
+    with_reachability,
+)
 from ...models.lifecycle.owners import Owners, renamed_pod
 from ..parsing.objects import first_few
 from .nodes import nodes_of_zone
@@ -21,7 +24,6 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ...models.inputs.changes import ChangedCluster, Outage
-    from ...models.kubernetes.node import Node
     from ...models.kubernetes.pod import Pod
 
 
@@ -43,7 +45,9 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
     for pod in affected:
         old_pod = pod if pod.key in not_replaced else renamed_pod(pod, f"{pod.name}-terminating")
         pods[old_pod.key] = _not_ready(old_pod, before.now)
-    nodes = tuple(_tainted(node) if node.name in names else node for node in before.nodes)
+    nodes = tuple(
+        with_reachability(node, reachable=False) if node.name in names else node for node in before.nodes
+    )
     notes = [f"unreachable nodes stay and count as spread domains: {first_few(list(names))}"]
     if blocking:
         notes.append(
@@ -65,8 +69,3 @@ def _not_ready(pod: Pod, now: datetime) -> Pod:
     meta = pod.metadata.model_copy(update={} if _never_evicted(pod) else {"deletion_timestamp": now})
     status = pod.status.model_copy(update={"conditions": (Condition(type="Ready", status="False"),)})
     return pod.model_copy(update={"metadata": meta, "status": status})
-
-
-def _tainted(node: Node) -> Node:
-    taints = (*(taint for taint in node.spec.taints if taint.key != UNREACHABLE), *UNREACHABLE_TAINTS)
-    return node.model_copy(update={"spec": node.spec.model_copy(update={"taints": taints})})

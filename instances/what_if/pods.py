@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from ...models.lifecycle.daemons import is_daemon
 from ...models.lifecycle.operator_budgets import stops_with_node
-from ...models.lifecycle.owners import Owners
+from ...models.lifecycle.owners import Owners, with_status
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
 from ...models.lifecycle.restarts import restarts_of
 from ..parsing.objects import first_few
@@ -77,4 +77,4 @@ def delete_and_recreate_pods(
 def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:
     if pod.status.nominated_node_name not in names:
         return pod
-    return pod.model_copy(update={"status": pod.status.model_copy(update={"nominated_node_name": None})})
+    return with_status(pod, nominated_node_name=None)

@@ -15,7 +15,14 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.controllers import ReplicaSet
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import SCALABLE_KINDS
-from ...models.lifecycle.owners import Owners, PodOwner, active_pods, with_replicas, workloads_in
+from ...models.lifecycle.owners import (
+    Owners,
+    PodOwner,
+    active_pods,
+    with_metadata,
+    with_replicas,
+    workloads_in,
+)
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.surplus import surplus_pods
@@ -69,5 +76,4 @@ def _with_missing_pods(snapshot: Snapshot, item: PodOwner) -> tuple[Snapshot, li
 
 def _created(pod: Pod, snapshot: Snapshot) -> Pod:
     """Return a pod with the time of the round as its creation time."""
-    meta = pod.metadata.model_copy(update={"creation_timestamp": snapshot.now})
-    return pod.model_copy(update={"metadata": meta})
+    return with_metadata(pod, creation_timestamp=snapshot.now)

@@ -11,10 +11,12 @@ from datetime import datetime
 from typing import Final
 
 from ..kubernetes.budgets import is_healthy
-from ..kubernetes.node import Taint
+from ..kubernetes.meta import Condition
+from ..kubernetes.node import Node, Taint
 from ..kubernetes.pod import Pod
 from ..kubernetes.policy import PodDisruptionBudget
 from .daemons import belongs_to_node
+from .owners import with_spec, with_status
 
 UNREACHABLE: Final = "node.kubernetes.io/unreachable"
 UNREACHABLE_TAINTS: Final = (
@@ -68,3 +70,12 @@ def seconds_on_unreachable_node(pod: Pod, default: float = 300) -> float | None:
         if not toleration.value:  # the taint has none
             return None if toleration.toleration_seconds is None else max(toleration.toleration_seconds, 0)
     return 0 if named else default
+
+
+def with_reachability(node: Node, *, reachable: bool) -> Node:
+    """Return a node with the taints and the condition that the node controller then gives it."""
+    taints = tuple(taint for taint in node.spec.taints if taint.key != UNREACHABLE)
+    status, reason = ("True", "KubeletReady") if reachable else ("Unknown", "NodeStatusUnknown")
+    others = (condition for condition in node.status.conditions if condition.type != "Ready")
+    node = with_status(node, conditions=(*others, Condition(type="Ready", status=status, reason=reason)))
+    return with_spec(node, taints=taints if reachable else (*taints, *UNREACHABLE_TAINTS))

@@ -13,7 +13,7 @@ from ..kubernetes.pod import Pod
 from ..kubernetes.resource_api import ResourceClaim
 from ..kubernetes.scheduling import PodGroup
 from ..snapshot import Snapshot
-from .owners import stable_uid
+from .owners import stable_uid, with_status
 from .pod_factory import PodFactory
 
 
@@ -131,6 +131,4 @@ def _with_claim_names(owner: Pod | PodGroup, final_names: dict[str | None, str])
         else status
         for status in owner.status.resource_claim_statuses
     )
-    return owner.model_copy(
-        update={"status": owner.status.model_copy(update={"resource_claim_statuses": statuses})}
-    )
+    return with_status(owner, resource_claim_statuses=statuses)

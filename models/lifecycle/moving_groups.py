@@ -11,7 +11,7 @@ from ..kubernetes.pod import Pod, PodResourceClaim
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimConsumerReference
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..snapshot import Snapshot
-from .owners import with_spec
+from .owners import with_spec, with_status
 
 _Group = TypeVar("_Group", PodGroup, CompositePodGroup)
 _MAX_CONSUMERS: Final = 256  # the API's limit on a claim's `status.reservedFor`
@@ -82,5 +82,4 @@ def _reserved_for(claim: ResourceClaim, group: PodGroup, pods: Iterable[Pod]) ->
     members = (
         ResourceClaimConsumerReference(resource="pods", name=pod.name, uid=pod.metadata.uid) for pod in pods
     )
-    status = claim.status.model_copy(update={"reserved_for": tuple(dict.fromkeys((*others, *members)))})
-    return claim.model_copy(update={"status": status})
+    return with_status(claim, reserved_for=tuple(dict.fromkeys((*others, *members))))

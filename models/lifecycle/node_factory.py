@@ -12,6 +12,7 @@ from typing import Final
 from ..kubernetes.gpu_sharing import HAMI_CORDON
 from ..kubernetes.meta import ObjectMeta
 from ..kubernetes.node import ZONE, Node, NodeSpec, Taint
+from .owners import with_spec
 
 HOST: Final = "kubernetes.io/hostname"
 CORDON_TAINT: Final = Taint(key="node.kubernetes.io/unschedulable", effect="NoSchedule")
@@ -42,10 +43,7 @@ def is_control_plane(node: Node) -> bool:
 def cordoned(node: Node, *, on: bool = True) -> Node:
     """Set or clear `unschedulable`, and the taint that the node controller keeps in step with it."""
     taints = tuple(taint for taint in node.spec.taints if taint.key != CORDON_TAINT.key)
-    spec = node.spec.model_copy(
-        update={"unschedulable": on, "taints": (*taints, CORDON_TAINT) if on else taints}
-    )
-    return node.model_copy(update={"spec": spec})
+    return with_spec(node, unschedulable=on, taints=(*taints, CORDON_TAINT) if on else taints)
 
 
 class NodeFactory:

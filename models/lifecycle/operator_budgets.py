@@ -30,9 +30,8 @@ if TYPE_CHECKING:
 
 def budget_opening_controller(table: KindTable, pod: Pod) -> WorkloadKindSpec | None:
     """Return the table's row for a pod's controller, if that operator opens its own budget."""
-    owner = pod.metadata.controller
-    row = table.row(owner.kind, owner.api_version) if owner else None
-    return row if row and row.opens_own_budget else None
+    row = table.controller_row(pod)
+    return row if row.opens_own_budget else None
 
 
 def stops_with_node(table: KindTable, pod: Pod) -> bool:

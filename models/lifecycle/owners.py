@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
-from typing import Final, get_args
+from typing import Final, TypeVar, get_args
 from uuid import NAMESPACE_URL, uuid5
 
+from ..kubernetes.base import KubeModel
 from ..kubernetes.controllers import (
     DaemonSet,
     Deployment,
@@ -19,6 +20,8 @@ from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .surplus import ordinal_of, ordinals_of
+
+_Object = TypeVar("_Object", bound=KubeModel)
 
 PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
 
@@ -48,13 +51,22 @@ def owned_by(owner: KubeObject, name: str, labels: Mapping[str, str], kind: str 
 
 def renamed_pod(pod: Pod, name: str) -> Pod:
     """Return a pod with another name and uid."""
-    meta = pod.metadata.model_copy(update={"name": name, "uid": stable_uid("Pod", pod.namespace, name)})
-    return pod.model_copy(update={"metadata": meta})
+    return with_metadata(pod, name=name, uid=stable_uid("Pod", pod.namespace, name))
 
 
-def with_spec(pod: Pod, **fields: object) -> Pod:
-    """Return a pod with some fields of its spec replaced."""
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update=fields)})
+def with_spec(item: _Object, **fields: object) -> _Object:
+    """Return an object with some fields of its spec replaced."""
+    return item.model_copy(update={"spec": vars(item)["spec"].model_copy(update=fields)})
+
+
+def with_status(item: _Object, **fields: object) -> _Object:
+    """Return an object with some fields of its status replaced."""
+    return item.model_copy(update={"status": vars(item)["status"].model_copy(update=fields)})
+
+
+def with_metadata(item: _Object, **fields: object) -> _Object:
+    """Return an object with some fields of its metadata replaced."""
+    return item.model_copy(update={"metadata": vars(item)["metadata"].model_copy(update=fields)})
 
 
 def owner_key(item: KubeObject) -> tuple[str, str]:

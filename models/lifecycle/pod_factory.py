@@ -39,7 +39,7 @@ from .daemons import is_daemon
 from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
 from .new_claims import device_claim, with_volume_claims
-from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec
+from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec, with_status
 from .quotas import Quotas
 
 _Claimant = TypeVar("_Claimant", Pod, PodGroup)
@@ -79,7 +79,7 @@ def after_failed_attempt(pod: Pod, since: datetime = datetime(1900, 1, 1, tzinfo
         reason="Unschedulable",
         last_transition_time=since,
     )
-    return pod.model_copy(update={"status": pod.status.model_copy(update={"conditions": (failed,)})})
+    return with_status(pod, conditions=(failed,))
 
 
 class PodFactory:
@@ -237,8 +237,7 @@ class PodFactory:
                 statuses[entry.name] = PodResourceClaimStatus(
                     name=entry.name, resource_claim_name=claims[-1].name
                 )
-        status = owner.status.model_copy(update={"resource_claim_statuses": tuple(statuses.values())})
-        return [owner.model_copy(update={"status": status}), *claims]
+        return [with_status(owner, resource_claim_statuses=tuple(statuses.values())), *claims]
 
     def admissible_copies(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
         """Return how many times admission accepts some objects, and why it rejects them after that."""

@@ -22,6 +22,7 @@ from ..kubernetes.resource_api import DeviceRequest, ResourceClaim
 from ..kubernetes.storage import PersistentVolumeClaim, default_storage_class
 from ..snapshot import Snapshot
 from .limit_ranges import pod_resources
+from .owners import with_status
 
 _COMPUTE: Final = ("cpu", "memory")
 _MAX_DEVICES_PER_CLAIM: Final = 32  # charged for a request with allocationMode All
@@ -108,12 +109,7 @@ class Quotas:
 
     def updated(self) -> tuple[ResourceQuota, ...]:
         """Return the quotas with their current usage."""
-        return tuple(
-            quota.model_copy(
-                update={"status": quota.status.model_copy(update={"used": dict(self._used[quota.key])})}
-            )
-            for quota in self._all
-        )
+        return tuple(with_status(quota, used=dict(self._used[quota.key])) for quota in self._all)
 
     def _matching(self, item: KubeObject) -> Iterator[ResourceQuota]:
         for quota in self._by_namespace.get(item.namespace, ()):

@@ -12,7 +12,7 @@ from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaS
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from ..snapshot import Snapshot
-from .owners import keeps_revision, owned_by
+from .owners import keeps_revision, owned_by, with_metadata
 from .surplus import ordinal_of
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
@@ -84,9 +84,7 @@ def new_replica_set(item: Deployment, revision: str, replicas: int) -> ReplicaSe
     """Return the ReplicaSet of a Deployment's current template."""
     template = item.spec.template
     labels = {**template.metadata.labels, TEMPLATE_HASH: revision}
-    template = template.model_copy(
-        update={"metadata": template.metadata.model_copy(update={"labels": labels})}
-    )
+    template = with_metadata(template, labels=labels)
     return ReplicaSet(
         metadata=owned_by(item, f"{item.name}-{revision}", labels),
         spec=ReplicaSetSpec(replicas=replicas, selector=item.spec.selector, template=template),

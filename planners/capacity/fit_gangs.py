@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 from ...framework.build import build_cluster
 from ...framework.state.moves import Bind, Leave
 from ...models import tiers
+from ...models.lifecycle.owners import with_spec
 from ...solver.api import solve_round
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.replay import inadmissible, replay_moves
@@ -79,8 +80,7 @@ def solve_ungrouped(
     listener: ProgressListener,
 ) -> UngroupedResult:
     """Solve `gang_round` with ungrouped pods in place of the copies' members."""
-    spec = template.pod.spec.model_copy(update={"scheduling_group": None})
-    ungrouped = replace(template, pod=template.pod.model_copy(update={"spec": spec}), group=None)
+    ungrouped = replace(template, pod=with_spec(template.pod, scheduling_group=None), group=None)
     ungrouped_round = ungrouped.add_copies(snapshot, len(gang_round.copies) * template.size)
     solved = solve_round(ungrouped_round.snapshot, search, progress, watch=listener)
     return UngroupedResult(solved.plan, _with_gangs(solved, ungrouped_round, template, gang_round, search))

@@ -17,6 +17,7 @@ from ...instances.inputs.placements import observed_placements
 from ...models.eviction_limits import EvictionLimits
 from ...models.inputs.placements import Placements
 from ...models.kubernetes.annotations import SAFE_TO_EVICT
+from ...models.lifecycle.owners import with_metadata
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.moves import MoveOptions
 from ...models.plan import Comparison, Hindsight
@@ -155,9 +156,7 @@ def _free_to_move(snapshot: Snapshot, keys: Collection[str]) -> Snapshot:
 
     def marked(pod: Pod) -> Pod:
         annotations = {} if pod.key in keys else {**pod.metadata.annotations, SAFE_TO_EVICT: "false"}
-        return pod.model_copy(
-            update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})}
-        )
+        return with_metadata(pod, annotations=annotations)
 
     pods = tuple(marked(pod) for pod in snapshot.pods if pod.spec.node_name)
     return replace(snapshot, pods=pods, pod_disruption_budgets=(), weight_by="")

@@ -19,6 +19,7 @@ from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...models.kubernetes.meta import Condition
+from ...models.lifecycle.owners import with_spec, with_status
 from ...models.memory import collect_young
 from ...simulation.agenda import LATE
 from ...simulation.groups import GroupScheduler
@@ -147,11 +148,9 @@ class OptimalScheduler:
             if pod.spec.node_name:
                 pods.append(pod)
             elif pod.key in round_keys:
-                status = pod.status.model_copy(update={"nominated_node_name": None})
-                pods.append(pod.model_copy(update={"status": status}))
+                pods.append(with_status(pod, nominated_node_name=None))
             elif pod.status.nominated_node_name and not pod.is_terminating:
-                spec = pod.spec.model_copy(update={"node_name": pod.status.nominated_node_name})
-                pods.append(pod.model_copy(update={"spec": spec}))
+                pods.append(with_spec(pod, node_name=pod.status.nominated_node_name))
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
                 pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))

@@ -6,7 +6,9 @@ from support.builders.what_if import budget, node, pod, workload
 from support.runners.simulation import Run
 
 import kubestow as ks
+from kubestow.instances.size_limits import MAX_PODS, check_pod_limit
 from kubestow.instances.what_if.apply import apply_changes
+from kubestow.models.errors import InputError
 from kubestow.models.inputs import changes
 from kubestow.models.inputs.scenario import SECOND, Delete, Drain, Put, Scale, Scenario, TimedEvent, Zone
 from kubestow.models.kubernetes.pod import Pod
@@ -208,3 +210,11 @@ def test_check_accepts_a_stored_pack_tier_that_counts_daemons(value, is_refuted)
     stored = plan.tiers[-1].model_copy(update={"value": value, "bound": value})
     findings = check_plan(snapshot, plan.model_copy(update={"tiers": (*plan.tiers[:-1], stored)}))
     assert any(finding.holds is False for finding in findings) == is_refuted
+
+
+@pytest.mark.parametrize("kind", SCALABLE_KINDS)
+def test_pod_limit_applies_to_every_scalable_kind(kind):
+    item = controller(kind)
+    item["spec"]["parallelism" if kind == "Job" else "replicas"] = MAX_PODS + 1
+    with pytest.raises(InputError, match="the limit is"):
+        check_pod_limit(cluster(*NODES, item), "scenario.yaml")

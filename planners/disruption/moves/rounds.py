@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final, cast
 from ....framework.definitions import names
 from ....models.eviction_limits import EvictionLimits
 from ....models.lifecycle.node_factory import cordoned
-from ....models.lifecycle.owners import with_spec
+from ....models.lifecycle.owners import with_spec, with_status
 from ....models.lifecycle.pod_removal import without_pods
 from ....models.tiers import scheduled
 from ....solver.api import solve_round
@@ -158,8 +158,7 @@ def round_of(
             round_pods.append(pod)
         else:
             # A replacement that an earlier move has bound.
-            spec = pod.spec.model_copy(update={"node_name": node_names[node]})
-            round_pods.append(pod.model_copy(update={"spec": spec}))
+            round_pods.append(with_spec(pod, node_name=node_names[node]))
     cordoned_names = {node_names[n] for n in closed}
     snapshot = replace(
         cluster.snapshot,
@@ -177,7 +176,7 @@ def round_of(
 def _without_pod_slots(node: Node) -> Node:
     """Return a node that keeps its pods and takes no more, not even those that tolerate a cordon."""
     offered = {**node.status.allocatable, "pods": Fraction(0)}
-    return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": offered})})
+    return with_status(node, allocatable=offered)
 
 
 def _relaxed_for_counting(pod: Pod, bound_claims: Collection[str]) -> Pod:
@@ -221,4 +220,4 @@ def _without_anti_affinity(pod: Pod) -> Pod:
     if affinity is None or affinity.pod_anti_affinity is None:
         return pod
     affinity = affinity.model_copy(update={"pod_anti_affinity": None})
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update={"affinity": affinity})})
+    return with_spec(pod, affinity=affinity)
