@@ -88,7 +88,7 @@ class PodClass:
 
 
 @with_released_names
-@dataclass(frozen=True, eq=False)
+@dataclass(frozen=True, eq=False, slots=True)
 class VictimClass:
     """Evictable pods of one node with equal cost and usage.
 

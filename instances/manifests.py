@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ..models.errors import InputError
-from ..models.kubernetes.admission import PriorityClasses, admit, admit_pods
+from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.budgets import fill_status
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.kubernetes.features import FeatureGates
@@ -135,7 +135,8 @@ def _assemble(
     elif now.tzinfo is None:
         now = now.replace(tzinfo=UTC)
     classes = PriorityClasses(objects.of(PriorityClass))
-    pods = admit_pods(objects.with_files(Pod), classes)
+    objects.admit_pods(classes)
+    pods = objects.of(Pod)
     release, release_note = detect_release(
         (info.server_version for info in objects.of(SnapshotInfo)),
         (node.status.node_info.kubelet_version for node in objects.of(Node) if node.status.node_info),

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeVar
 
 from ...models.errors import InputError
+from ...models.kubernetes.admission import PriorityClasses, admit_pods
 from ...models.kubernetes.base import ParseCache, share_fields_sets
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
@@ -352,6 +353,13 @@ class Objects:
         """Add an object without validation or duplicate checks."""
         key = (qualified_kind(item), item.key)
         self._by_key[key] = self._items[type(item)][key] = (file, place, item)
+
+    def admit_pods(self, classes: PriorityClasses) -> None:
+        """Replace each pod by its admitted form. One at a time, each reuses the memory of the last."""
+        entries = self._items[Pod]
+        admitted = admit_pods(((file, pod) for file, _, pod in entries.values()), classes)
+        for (key, (file, place, _)), pod in zip(entries.items(), admitted, strict=True):
+            self._by_key[key] = entries[key] = (file, place, pod)
 
     def has(self, kind: str, key: str) -> bool:
         """Whether there is an object of this kind and key."""

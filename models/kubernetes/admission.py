@@ -3,7 +3,7 @@
 Sources: kubernetes plugin/pkg/admission/priority; KEP-4664.
 """
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Iterator
 from operator import itemgetter
 from typing import Any, TypeVar
 
@@ -113,12 +113,11 @@ def _admitted_fields(item: _AnyItem, classes: PriorityClasses, file: str) -> dic
     return change
 
 
-def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tuple[Pod, ...]:
+def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> Iterator[Pod]:
     """Admit (file, pod) pairs. Pending pods that share a spec object also share the admitted spec."""
     # The keys hold ids, so each entry stores the original spec, which keeps them from being reused.
     changes: dict[Hashable, tuple[PodSpec, dict[str, Any], set[str]]] = {}
     pending: dict[int, tuple[PodSpec, PodSpec]] = {}
-    admitted = []
     for file, pod in pods:
         spec = pod.spec
         values, fields_set = spec.__dict__, spec.__pydantic_fields_set__
@@ -132,7 +131,4 @@ def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> tup
         new = assemble(PodSpec, values | change, fields_set) if change else spec
         if is_pending:
             _, new = pending.setdefault(id(spec), (spec, new))
-        admitted.append(
-            assemble(Pod, pod.__dict__ | {"spec": new}, pod.__pydantic_fields_set__) if change else pod
-        )
-    return tuple(admitted)
+        yield (assemble(Pod, pod.__dict__ | {"spec": new}, pod.__pydantic_fields_set__) if change else pod)

@@ -136,6 +136,8 @@ def interned(trim: Callable[[Any], Any] = lambda value: value) -> WrapValidator:
         parsed = by_text.get(text)
         if parsed is None:
             parsed = handler(value)
+            for item in parsed if type(parsed) is tuple else ():
+                share_fields_sets(item)
             if "null" not in text:  # orjson also writes NaN and infinity as null
                 by_text[text] = parsed
         return parsed
