@@ -1,26 +1,27 @@
-"""Order an assignment's steps greedily: bind each pod when it fits, and evict victims as late as possible.
+"""Order steps greedily: bind each pod when it fits, and evict only if none does.
 
-Each victim needs a *preemptor*: a pod that may preempt it, bound after it has left (`plans.preemptors`).
-So if only one such pod is still unbound, it waits for the eviction. A *component* is a set of pods whose
-filters depend on each other, and a *carrier* is a pod that has such a filter (`components`).
+`GreedyPass` is the search, for rounds and for moves. `GreedyOrder` adds the rules of preemption. A
+*component* is a set of pods whose filters depend on each other, and a *carrier* is a pod that has such a
+filter (`components`).
 """
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections import deque
 from dataclasses import dataclass
 from heapq import heapify, heappop, heappush
 from typing import TYPE_CHECKING, Final
 
 from ...framework.state.moves import Bind
+from .components import Relations, relations_of
 from .context import GangTracker
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable
+    from collections.abc import Container, Hashable, Iterable, Mapping
 
-    from ...encoders.problem import PodClass
+    from ...encoders.problem import PodClass, Problem
     from .assignment import Assignment
-    from .components import Relations
     from .context import OrderContext
 
 # A blocked batch waits for an *event*: ("node", node), ("component", component), or this one.
@@ -31,55 +32,56 @@ _ANY_CHANGE: Final = "any change"
 _CARRIERS, _COUNTED, _INDEPENDENT, _LAST = range(4)
 
 
-class GreedyOrder:
-    """Binds pods with order-sensitive rules first, and evicts a victim only if no pod can be bound.
+@dataclass
+class Batch:
+    """The `size` pods of a class that a node has yet to receive. `is_ready` is set while it is in a heap."""
 
-    Pods of one class and node form a `_Batch`. If the filters reject a batch, it is retried after a change to
-    its node or component, or after any change if it needs devices. If it must wait for a victim, it is
-    retried when that victim's node changes.
+    number: int
+    cls: int
+    node: int
+    size: int
+    phase: int
+    component: int | None
+    is_ready: bool = False
+
+
+class GreedyPass(ABC):
+    """Binds pods with order-sensitive rules first. A subclass supplies the rules for bindings and evictions.
+
+    `places` has the number of pods to bind, by class and node, in the preferred order. The classes in
+    `bound_last` wait until no other step is possible.
     """
 
-    def __init__(self, context: OrderContext, assignment: Assignment) -> None:
-        self._context = context
-        self._assignment = assignment
-        self._state, self.moves = context.start(assignment)
-        # The running victims, least important first, under each node on which their preemptor may be placed.
-        self._victims: dict[int, list[int]] = {}
-        pods = context.cluster.pods
-        for v in sorted(assignment.victims, key=lambda v: (pods[v].priority, -pods[v].start.timestamp(), v)):
-            for n in context.preemptor_nodes_of[v]:
-                self._victims.setdefault(n, []).append(v)
-        batches: dict[tuple[int, int], deque[int]] = {}
-        for i in sorted(assignment.placed, key=context.rank.__getitem__):
-            batches.setdefault((context.class_of[i].index, assignment.placed[i]), deque()).append(i)
-        self._gangs = GangTracker(context.cluster, assignment.placed)
-        relations, problem = context.relations, context.problem
-        self._batches = [
-            _Batch(
-                number=number,
-                node=node,
-                phase=_phase(relations, problem.classes[c]),
-                component=relations.component_of_class.get(c),
-                pods=members,
-            )
-            for number, ((c, node), members) in enumerate(batches.items())
-        ]
-        self._on_node: dict[int, list[_Batch]] = {}
-        for batch in self._batches:
-            self._on_node.setdefault(batch.node, []).append(batch)
-        self._n_unbound = len(assignment.placed)
-        self._n_unbound_last = sum(len(batch.pods) for batch in self._batches if batch.phase == _LAST)
+    def __init__(
+        self, problem: Problem, places: Mapping[tuple[int, int], int], bound_last: Container[int] = ()
+    ) -> None:
+        self._problem, relations = problem, relations_of(problem)
+        self._batches: list[Batch] = []
+        for number, ((cls, node), size) in enumerate(places.items()):
+            phase = _LAST if cls in bound_last else _phase(relations, problem.classes[cls])
+            self._batches.append(Batch(number, cls, node, size, phase, relations.component_of_class.get(cls)))
+        self._n_unbound = sum(places.values())
+        self._n_unbound_last = sum(batch.size for batch in self._batches if batch.phase == _LAST)
         # For each phase, a heap of the numbers of the *ready* batches; other batches wait for an event.
         self._ready: tuple[list[int], ...] = ([], [], [], [])
-        self._blocked: dict[Hashable, dict[int, _Batch]] = {}  # by event and batch number
+        self._blocked: dict[Hashable, dict[int, Batch]] = {}  # by event and batch number
         self._try_again(self._batches)
-        # A heap of the nodes with victims, by the queue position of their first unbound pod.
-        firsts = ((self._first_rank(node), node) for node in self._victims)
-        self._victim_nodes = [(first, node) for first, node in firsts if first is not None]
-        heapify(self._victim_nodes)
+
+    @property
+    @abstractmethod
+    def is_complete(self) -> bool:
+        """Whether no step remains."""
+
+    @abstractmethod
+    def _try_binding(self, batch: Batch) -> list[Hashable]:
+        """Bind a batch's next pod and return no event, or return the events that may let it bind."""
+
+    @abstractmethod
+    def _evict_next(self) -> bool:
+        """Evict some pods, and call `_changed` for each; return whether there were any."""
 
     def run(self) -> bool:
-        """Fill `moves`; return False if the order gets stuck.
+        """Take steps until all pods are bound; return False if the order gets stuck.
 
         Carriers are the hardest to bind, so they get the first chance after every step that can affect them.
         Counted pods are therefore bound one at a time: one may unblock a carrier, and the next block it
@@ -96,17 +98,15 @@ class GreedyOrder:
                 retried_all = False
                 continue
             if not self._n_unbound:
-                return not any(self._victims.values())
-            if self._evict_one() or self._bind_phase(_LAST, only_one=self._earlier_phases_remain()):
+                return self.is_complete
+            earlier_phases_remain = self._n_unbound > self._n_unbound_last
+            if self._evict_next() or self._bind_phase(_LAST, only_one=earlier_phases_remain):
                 retried_all = False
             elif retried_all:
                 return False
             else:
                 retried_all = True
                 self._try_again(self._batches)
-
-    def _earlier_phases_remain(self) -> bool:
-        return self._n_unbound > self._n_unbound_last
 
     def _bind_phase(self, phase: int, *, only_one: bool) -> bool:
         """Bind one pod of each batch that fits, or `only_one` in all; return whether any was bound."""
@@ -120,52 +120,100 @@ class GreedyOrder:
             ready.clear()
         while candidates and not (only_one and bound):
             batch = self._batches[heappop(candidates)]
-            if events := self._awaited_events(batch):
+            if events := self._try_binding(batch):
                 batch.is_ready = False
                 for event in events:
                     self._blocked.setdefault(event, {})[batch.number] = batch
                 continue
-            move = Bind(batch.pods.popleft(), batch.node)
+            batch.size -= 1
             self._n_unbound -= 1
             if phase == _LAST:
                 self._n_unbound_last -= 1
-            if batch.pods:
+            if batch.size:
                 unfinished.append(batch.number)
-            self._gangs.record_binding(move.pod)
-            self._context.apply(self._state, [move], self._assignment)
-            self.moves.append(move)
             self._changed((batch.node,), batch.component)
             bound = True
         for number in unfinished:
             heappush(ready, number)
         return bound
 
-    def _awaited_events(self, batch: _Batch) -> list[Hashable]:
-        """Return the events that may let a batch's next pod bind; none if it can be bound now."""
-        pod, node = batch.pods[0], batch.node
-        if self._is_last_preemptor(pod, node):
-            return [("node", n) for n in self._gangs.nodes_affected_by_binding(pod, node)]
-        if self._context.fits(self._state, pod, node, self._assignment):
-            return []
-        devices = self._context.problem.devices
+    def _filter_events(self, batch: Batch, pod: int) -> list[Hashable]:
+        """Return the events after which the filters may accept a pod that they reject now."""
+        devices = self._problem.devices
         # Devices and claims can be shared between nodes, so a step anywhere may help.
         if devices is not None and (
             devices.index.needs_devices(pod) or devices.index.needs_allocated_claims(pod)
         ):
             return [_ANY_CHANGE]
-        return [("node", node), *([] if batch.component is None else [("component", batch.component)])]
+        return [("node", batch.node), *([] if batch.component is None else [("component", batch.component)])]
 
-    def _changed(self, nodes: Iterable[int], component: int | None) -> None:
-        """Retry the batches that wait for a binding or eviction on these nodes or in this component."""
-        for event in (*(("node", n) for n in nodes), ("component", component), _ANY_CHANGE):
+    def _changed(self, nodes: Iterable[int], component: int | None, *others: Hashable) -> None:
+        """Retry the batches that wait for a step on these nodes or in this component, or for `others`."""
+        for event in (*(("node", n) for n in nodes), ("component", component), _ANY_CHANGE, *others):
             if event in self._blocked:
                 self._try_again(self._blocked.pop(event).values())
 
-    def _try_again(self, batches: Iterable[_Batch]) -> None:
+    def _try_again(self, batches: Iterable[Batch]) -> None:
         for batch in batches:
-            if batch.pods and not batch.is_ready:
+            if batch.size and not batch.is_ready:
                 batch.is_ready = True
                 heappush(self._ready[batch.phase], batch.number)
+
+
+def _phase(relations: Relations, cls: PodClass) -> int:
+    if relations.depends_on_other_pods(cls):
+        return _CARRIERS
+    return _COUNTED if cls.index in relations.component_of_class else _INDEPENDENT
+
+
+class GreedyOrder(GreedyPass):
+    """Orders an assignment's steps in `moves`, and evicts victims as late as possible.
+
+    Each victim needs a *preemptor*: a pod that may preempt it, bound after it has left (`plans.preemptors`).
+    So if only one such pod is still unbound, it waits until that victim's node changes.
+    """
+
+    def __init__(self, context: OrderContext, assignment: Assignment) -> None:
+        self._context = context
+        self._assignment = assignment
+        self._state, self.moves = context.start(assignment)
+        # The running victims, least important first, under each node on which their preemptor may be placed.
+        self._victims: dict[int, list[int]] = {}
+        pods = context.cluster.pods
+        for v in sorted(assignment.victims, key=lambda v: (pods[v].priority, -pods[v].start.timestamp(), v)):
+            for n in context.preemptor_nodes_of[v]:
+                self._victims.setdefault(n, []).append(v)
+        batches: dict[tuple[int, int], deque[int]] = {}
+        for i in sorted(assignment.placed, key=context.rank.__getitem__):
+            batches.setdefault((context.class_of[i].index, assignment.placed[i]), deque()).append(i)
+        self._gangs = GangTracker(context.cluster, assignment.placed)
+        sizes = {place: len(members) for place, members in batches.items()}
+        super().__init__(context.problem, sizes, context.relations.bound_last)
+        self._unbound = list(batches.values())  # the pods of each batch, in queue order
+        self._on_node: dict[int, list[deque[int]]] = {}
+        for (_, node), members in batches.items():
+            self._on_node.setdefault(node, []).append(members)
+        # A heap of the nodes with victims, by the queue position of their first unbound pod.
+        firsts = ((self._first_rank(node), node) for node in self._victims)
+        self._victim_nodes = [(first, node) for first, node in firsts if first is not None]
+        heapify(self._victim_nodes)
+
+    @property
+    def is_complete(self) -> bool:
+        """Whether every pod is bound and every victim has left."""
+        return not (self._n_unbound or any(self._victims.values()))
+
+    def _try_binding(self, batch: Batch) -> list[Hashable]:
+        pod, node = self._unbound[batch.number][0], batch.node
+        if self._is_last_preemptor(pod, node):
+            return [("node", n) for n in self._gangs.nodes_affected_by_binding(pod, node)]
+        if not self._context.fits(self._state, pod, node, self._assignment):
+            return self._filter_events(batch, pod)
+        move = Bind(self._unbound[batch.number].popleft(), node)
+        self._gangs.record_binding(pod)
+        self._context.apply(self._state, [move], self._assignment)
+        self.moves.append(move)
+        return []
 
     def _is_last_preemptor(self, pod: int, node: int) -> bool:
         """Whether binding the pod now would leave a running victim without a preemptor."""
@@ -179,11 +227,11 @@ class GreedyOrder:
     def _has_preemptor(self, victim: int, once_bound: int | None = None) -> bool:
         """Whether an unbound pod could be the victim's preemptor, now or after binding pod `once_bound`."""
         for node in self._context.preemptor_nodes_of[victim]:
-            for batch in self._on_node.get(node, ()):
-                if not batch.pods:
+            for pods in self._on_node.get(node, ()):
+                if not pods:
                     continue
-                pod = batch.pods[0]  # stands for all pods of the batch
-                if pod == once_bound and len(batch.pods) == 1:
+                pod = pods[0]  # stands for all pods of the batch
+                if pod == once_bound and len(pods) == 1:
                     continue  # that binding empties the batch; otherwise its next pod can preempt
                 # A gang's victims must leave before its first member binds. For a gang that has started, or
                 # that `once_bound` is about to start, it is too late.
@@ -193,7 +241,7 @@ class GreedyOrder:
                     return True
         return False
 
-    def _evict_one(self) -> bool:
+    def _evict_next(self) -> bool:
         """Evict the least important victim that has a preemptor; return whether there was one.
 
         Nodes are tried in the order in which their first unbound pods appear in the scheduler's queue.
@@ -228,25 +276,5 @@ class GreedyOrder:
 
     def _first_rank(self, node: int) -> int | None:
         """Return the queue position of the first unbound pod that is assigned to a node, or None."""
-        ranks = (self._context.rank[batch.pods[0]] for batch in self._on_node.get(node, ()) if batch.pods)
+        ranks = (self._context.rank[pods[0]] for pods in self._on_node.get(node, ()) if pods)
         return min(ranks, default=None)
-
-
-def _phase(relations: Relations, cls: PodClass) -> int:
-    if cls.index in relations.bound_last:
-        return _LAST
-    if relations.depends_on_other_pods(cls):
-        return _CARRIERS
-    return _COUNTED if cls.index in relations.component_of_class else _INDEPENDENT
-
-
-@dataclass
-class _Batch:
-    """The unbound pods of one class and node, in queue order. `is_ready` is set while it is in `_ready`."""
-
-    number: int
-    node: int
-    phase: int
-    component: int | None
-    pods: deque[int]
-    is_ready: bool = False
