@@ -25,7 +25,7 @@ from __future__ import annotations
 import math
 from copy import copy
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -324,7 +324,7 @@ class Master:
         other = copy(self)
         other.row_limits, other.multiplicity = self.row_limits.copy(), self.multiplicity.copy()
         other.columns = self.columns.select(np.arange(len(self.columns.block)))
-        own = {
+        own: dict[str, Any] = {
             name: array.copy()
             for name, array in self._arrays._asdict().items()
             if isinstance(array, np.ndarray) and array is not getattr(self.program, name, None)
