@@ -181,7 +181,7 @@ def _spread_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
                     kind=kind,
                     object=inputs.class_name(info),
                     text=f"{text} over {key}",
-                    cost=cost * level,
+                    cost=cost * level if kind == step_costs.MAX_SKEW else cost,
                     series=f"{kind} {info.key} {parsed.index}",
                     level=level,
                     subject_only=True,

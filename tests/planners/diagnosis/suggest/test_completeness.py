@@ -74,8 +74,9 @@ def cheapest_cost(seed, kinds):
     return None
 
 
+# With seed 147, a toleration undoes the effect of nodeTaintsPolicy.
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(20, 300))
+@pytest.mark.parametrize("seed", sorted({*seeds(30, 300), 147}))
 def test_cheapest_suggestion_matches_brute_force_on_manifests(seed):
     kinds = random.Random(seed).sample(KINDS, 7)
     costs = StepCosts(costs={kind: DEFAULT_COSTS[kind] for kind in kinds}, max_skew=1)
