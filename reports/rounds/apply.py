@@ -27,7 +27,9 @@ def operations_report(instance: str, operations: Sequence[Operation]) -> Rendera
     ]
     by_action = _action_counts(operation.action for operation in operations)
     return Group(
-        Text.assemble((instance, "bold"), f": {count(len(operations), 'operation')}"),
+        Text.assemble(
+            (instance, "bold"), f": applying this answer takes {count(len(operations), 'operation')}"
+        ),
         *([Text(f"By action: {by_action}")] if len(operations) > ROWS else []),
         Text(_DRY_RUN),
         *section(
@@ -52,7 +54,8 @@ def apply_report(plan: Plan, requests: Sequence[Request]) -> RenderableType:
         )
         for request in requests
     ]
-    headline = f": {count(sum(verb_counts.values()), 'request')}{verbs}; {count(reads, 'read')}"
+    writes = count(sum(verb_counts.values()), "request")
+    headline = f": applying this plan takes {writes}{verbs}; {count(reads, 'read')}"
     return Group(
         Text.assemble((plan.instance, "bold"), headline),
         *([Text(f"By action: {by_action}")] if len(requests) > ROWS else []),

@@ -79,6 +79,6 @@ def test_long_script_opens_with_counts_and_shortens_its_lists_of_nodes():
     cordon = Operation("cordon", "cordon " + ", ".join(f"n{k}" for k in range(500)))
     report = operations_report("big", [cordon, *[Operation("evict", "evict p")] * 99])
     lines = printed([report])
-    assert lines[:2] == ["big: 100 operations", "By action: 99 evict, 1 cordon"]
+    assert lines[:2] == ["big: applying this answer takes 100 operations", "By action: 99 evict, 1 cordon"]
     assert "1 cordon n0, n1, (496 more), n498, n499" in lines
     assert cordon.description in " ".join(printed([report], Layout(show_all=True)))

@@ -38,7 +38,7 @@ def main():
             executable_path=shutil.which("chromium"), args=["--no-sandbox"]
         ) as browser:
             for name, size, scheme, address, part in (
-                ("report", (1280, 1130), "light", f"{INSTANCE}.html", None),
+                ("report", (1280, 1440), "light", f"{INSTANCE}.html", None),
                 ("report-phone", (390, 780), "dark", f"{INSTANCE}.html#node=c-2", None),
                 ("report-search", (1000, 800), "light", f"{SEARCHED}.html", "#progress"),
             ):
