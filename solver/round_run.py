@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from .options import ProgressCallback, SolveOptions
     from .plans.objective import ObjectiveVector
     from .search.audit import Audit
-    from .search.final_bounds import FinalBounds
+    from .search.final_bounds import BoundsSoFar, FinalBounds
     from .search.late_baseline import LateBaseline
 
 
@@ -133,6 +133,7 @@ class RoundRun:
         self._start = monotonic()
         self._stopwatch = Stopwatch()
         self._interrupted = False
+        self._work_done = 0.0  # under a work limit
         self._processes = ExitStack()
         self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         snapshot = options.applied_to(snapshot)
@@ -292,7 +293,7 @@ class RoundRun:
     def _under_work_limit(self) -> Iterator[None]:
         """Let the block count work instead of time, if there is a work limit.
 
-        In the block, `monotonic()` returns work units counted from 0, so `_start` is 0 and the work limit
+        In the block, `monotonic()` returns work units counted from 0, and the work limit
         serves as the time limit. One local worker makes the run repeatable.
         """
         options, start = self._options, self._start
@@ -300,10 +301,11 @@ class RoundRun:
             yield
             return
         self._options = replace(options, time_limit=options.work_limit, workers=1, engine="local", dask=None)
-        self._start = 0.0
+        self._start = -self._work_done
         try:
             with metering():
                 yield
+                self._work_done += monotonic()
         finally:
             self._options, self._start = options, start
 
@@ -336,10 +338,10 @@ class RoundRun:
         if result.interrupted or self._audit.relaxation is None or self._awaits_greedy or not self._overlaps:
             return None
         work = self._last_work(result)
-        deadline = self._end_of_run(result.valuation).reserving(_PRESENTING_SHARE * self._output_seconds)
+        deadline = self._end_of_bounds(result.valuation)
         # Checks that run beside the output do not delay the answer.
         self._audit.seconds = min(self._audit.seconds + self._output_seconds, deadline.remaining)
-        task = BackgroundTask(FinalBounds.raised, work, deadline)
+        task = BackgroundTask(FinalBounds.run, work, deadline)
         self._processes.callback(task.close)
         return task
 
@@ -347,21 +349,29 @@ class RoundRun:
         self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
     ) -> RoundResult:
         """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
-        work, end = self._last_work(result), self._end_of_run(result.valuation)
+        methods, end = result.methods, self._end_of_run(result.valuation)
+
+        def take(answer: BoundsSoFar) -> None:
+            nonlocal result
+            bounds, notes, statistics = answer
+            report(notes)
+            result = replace(result, bounds=bounds, methods=(*methods, statistics) if task else methods)
+
         try:
+            answer = None
             if task and not self._interrupted:
                 if answer := task.last_report(end):
-                    bounds, notes, statistics = answer
-                    report(notes)
-                    result = replace(result, bounds=bounds, methods=(*result.methods, statistics))
-                    work = self._last_work(result)
-                self._audit.seconds = 0 if answer and is_current else min(self._audit.seconds, end.remaining)
-            if not self._interrupted:
+                    take(answer)
+                self._audit.seconds = min(self._audit.seconds, end.remaining)
+            if not (self._interrupted or (answer and is_current)):
+                work = self._last_work(result)
                 with self._under_work_limit():
-                    return replace(result, bounds=work.certified())
+                    work.run(self._end_of_bounds(result.valuation), take)
         except KeyboardInterrupt:
             self._interrupted = True
-        return replace(result, bounds=work.incumbent.bounds(), interrupted=True)
+        if self._interrupted:
+            return replace(result, bounds=self._last_work(result).incumbent.bounds(), interrupted=True)
+        return result
 
     def _polished(self, result: RoundResult) -> RoundResult:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice.
@@ -439,6 +449,9 @@ class RoundRun:
         limit = self._options.time_limit
         factor = self._follow_up_factor if value is None or value.violates else 0.0
         return Deadline(self._start + limit - min(factor * self._output_seconds, _MAX_OPTIONAL_SHARE * limit))
+
+    def _end_of_bounds(self, value: ObjectiveVector) -> Deadline:
+        return self._end_of_run(value).reserving(_PRESENTING_SHARE * self._output_seconds)
 
     def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
         """Return when the search for plans must end, given the tiers of its best one."""

@@ -18,10 +18,11 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 # A tier is nearly closed if its gap is at most one unit, or this share of its value.
-_NEARLY_CLOSED_GAP: Final = 0.01
+_NEARLY_CLOSED_GAP: Final = 0.02
 
-# The share of the remaining time for which a tier may keep the focus.
+# The share of the remaining time for which a tier may keep the focus, and the same below a wide gap.
 _FOCUS_SHARE: Final = 0.55
+_SHARE_BELOW_WIDE_GAP: Final = 0.14
 # The share of that time without a gain after which it loses the focus, and the same if it is nearly closed.
 _PATIENCE: Final = 0.36
 _PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
@@ -46,6 +47,8 @@ class Account:
         The next turn's budget, as a multiple of the first.
     weight_halvings : int
         The number of turns since the last gain, up to `_MAX_HALVINGS`.
+    turns, gains : int
+        The number of all turns, and of those with a gain.
     finished_at_costs : tuple of int or None
         The costs, down to that tier, at which the method reported that it can gain no more.
     """
@@ -54,6 +57,8 @@ class Account:
     spent: float = 0.0
     budget_multiplier: float = 1.0
     weight_halvings: int = 0
+    turns: int = 0
+    gains: int = 0
     finished_at_costs: tuple[int, ...] | None = None
 
     def reset_if_costs_changed(self, costs_above: tuple[int, ...]) -> None:
@@ -76,8 +81,16 @@ class Account:
     def record(self, seconds: float, *, gained: bool) -> None:
         """Record a turn, and whether it gained anything."""
         self.spent += seconds
+        self.turns += 1
+        self.gains += gained
         self.budget_multiplier *= 2
         self.weight_halvings = 0 if gained else min(self.weight_halvings + 1, _MAX_HALVINGS)
+
+
+def success_rate(accounts: Sequence[Account]) -> float:
+    """Return the share of some accounts' turns that gained, as a factor for a weight; 1 without any turn."""
+    gains, turns = sum(each.gains for each in accounts), sum(each.turns for each in accounts)
+    return max((gains + 1) / (turns + 1), 0.5**_MAX_HALVINGS)
 
 
 class Focus:
@@ -107,9 +120,11 @@ class Focus:
             self.tier = (reopened or [k for k in tiers if k > self.tier] or tiers)[0]
             self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
         self._costs, self._gap = costs, gaps[self.tier]
-        seconds = _FOCUS_SHARE * (end - self._started_at)
-        is_nearly_closed = self._gap <= max(1, _NEARLY_CLOSED_GAP * abs(costs[self.tier]))
-        self.patience = seconds * (_PATIENCE_IF_NEARLY_CLOSED if is_nearly_closed else _PATIENCE)
+        wide = [k for k in tiers if gaps[k] > max(1, _NEARLY_CLOSED_GAP * abs(costs[k]))]
+        seconds = (end - self._started_at) * (
+            _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
+        )
+        self.patience = seconds * (_PATIENCE if self.tier in wide else _PATIENCE_IF_NEARLY_CLOSED)
         self._ends_at = self._started_at + seconds
         return sorted(tiers, key=lambda k: (k < self.tier, k))
 

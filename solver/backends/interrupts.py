@@ -3,16 +3,13 @@
 from __future__ import annotations
 
 import _thread
-import signal
-import threading
-from contextlib import contextmanager
 from contextvars import copy_context
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from ..deadline import is_cancelled
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
 T = TypeVar("T")
 
@@ -61,29 +58,6 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     if errors:
         raise errors[0]
     return results[0], interrupted
-
-
-@contextmanager
-def on_interrupt(stop: Callable[[], None]) -> Iterator[None]:
-    """Call `stop` instead of raising KeyboardInterrupt; for Python code that polls a flag."""
-    main = threading.current_thread() is threading.main_thread()
-    # The command line handles SIGTERM like Ctrl-C.
-    numbers = [n for n in (signal.SIGINT, signal.SIGTERM) if main and callable(signal.getsignal(n))]
-    handlers: dict[int, Any] = {n: signal.getsignal(n) for n in numbers}
-
-    def handle(number: int, frame: object) -> None:
-        try:
-            handlers[number](number, frame)
-        except KeyboardInterrupt:
-            stop()
-
-    try:
-        for number in handlers:
-            signal.signal(number, handle)
-        yield
-    finally:
-        for number, handler in handlers.items():
-            signal.signal(number, handler)
 
 
 def run_to_the_end(work: Callable[[], T]) -> tuple[T, bool]:

@@ -11,10 +11,11 @@ from ...models.plan import MethodStats, Plan
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors, containing_errors
 from ..plans.bound import Bound, tiers_of
+from ..work import is_metering
 from .array_search import bound_open_tiers
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterator
 
     from ...framework.index.cluster import Cluster
     from ..options import SolveOptions
@@ -37,59 +38,58 @@ class FinalBounds(NamedTuple):
     audit: Audit
     options: SolveOptions
 
-    def certified(self) -> dict[str, Bound]:
-        """Return the bounds after their verification, with the certificates that are found in time."""
-        self.audit.check_answer(self.incumbent, certify_all=self.options.certifier is not None)
-        return self._with_branching()
+    def run(self, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
+        """Verify the bounds, raise those of open tiers until a deadline, and send them after each step."""
+        incumbent, before, start = self.incumbent, self.incumbent.bounds(), monotonic()
+        open_tiers = [tier for tier in incumbent.valuation.tiers if before[tier.name].value != tier.value]
+        with collecting_errors() as notes:
+            for _ in self._steps(deadline):
+                bounds = incumbent.bounds()
+                # It is too late for a second opinion, so only a certificate closes a tier.
+                for tier in open_tiers:
+                    if (bound := bounds[tier.name]).value == tier.value and bound.certificate is None:
+                        bounds[tier.name] = replace(
+                            bound, value=incumbent.value_of_cost(tier.name, tier.cost - 1)
+                        )
+                gains = sum(bounds[name].value != bound.value for name, bound in before.items())
+                seconds = round(monotonic() - start, 3)
+                send(
+                    (
+                        bounds,
+                        notes,
+                        MethodStats(name=FINAL_BOUNDS, seconds=seconds, turns=1, plans=0, bounds=gains),
+                    )
+                )
 
-    def _with_branching(self) -> dict[str, Bound]:
-        """Return the bounds with the certificates that the options' certifier adds."""
-        audit, certifier = self.audit, self.options.certifier
-        bounds, valuation = self.incumbent.bounds(), self.incumbent.valuation
+    def _steps(self, deadline: Deadline) -> Iterator[None]:
+        """Pause after each step. Certificates of proven tiers matter most, and those of open ones least."""
+        audit, incumbent = self.audit, self.incumbent
+        audit.check_answer(incumbent, certify_all=False)
+        yield
+        tiers = tiers_of(incumbent.valuation, incumbent.bounds())
+        has_time = self.options.tiers is None and not deadline.expired
+        if has_time and not all(tier.proven for tier in tiers) and not custom_tiers(self.cluster):
+            if any(tier.proven and tier.proof == "solver only" for tier in tiers):
+                yield from self._certifying()
+            with containing_errors(), suppress(OutOfTime), deadline.enforced():
+                if audit.relaxation:
+                    share = _RAISING_SHARE if audit.has_time and not is_metering() else 1
+                    bound_open_tiers(audit.relaxation, incumbent, deadline.fraction(share))
+            yield
+            if not is_metering():  # under a work limit, the checks have an allowance of their own
+                audit.seconds = min(audit.seconds, deadline.remaining)
+        yield from self._certifying()
+
+    def _certifying(self) -> Iterator[None]:
+        """Certify bounds from the relaxation's dual values, and then with the options' certifier."""
+        audit, incumbent, certifier = self.audit, self.incumbent, self.options.certifier
+        audit.check_answer(incumbent, certify_all=certifier is not None)
+        yield
         if certifier and audit.has_time:
+            bounds, valuation = incumbent.bounds(), incumbent.valuation
             claims = Plan.model_construct(tiers=tiers_of(valuation, bounds))  # it reads nothing else
             with audit.spending(1, enforced=False) as deadline:
                 for each in certifier(self.cluster, claims, deadline):
                     given = valuation.costs[: list(bounds).index(each.tier)]
-                    bounds[each.tier] = replace(bounds[each.tier], given=given, certificate=each)
-        return bounds
-
-    def raised(self, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
-        """Also raise the open tiers' bounds, on an idle core. Send them after each step."""
-        audit, incumbent, before, start = self.audit, self.incumbent, self.incumbent.bounds(), monotonic()
-        open_tiers = [tier for tier in incumbent.valuation.tiers if before[tier.name].value != tier.value]
-
-        def publish(bounds: dict[str, Bound]) -> None:
-            for (
-                tier
-            ) in open_tiers:  # it is too late for a second opinion, so only a certificate closes a tier
-                if (bound := bounds[tier.name]).value == tier.value and bound.certificate is None:
-                    bounds[tier.name] = replace(
-                        bound, value=incumbent.value_of_cost(tier.name, tier.cost - 1)
-                    )
-            gains = sum(bounds[name].value != bound.value for name, bound in before.items())
-            seconds = round(monotonic() - start, 3)
-            send(
-                (
-                    bounds,
-                    notes,
-                    MethodStats(name=FINAL_BOUNDS, seconds=seconds, turns=1, plans=0, bounds=gains),
-                )
-            )
-            audit.seconds = min(audit.seconds, deadline.remaining)
-
-        with collecting_errors() as notes:
-            audit.check_answer(incumbent, certify_all=False)
-            publish(incumbent.bounds())
-            if (
-                open_tiers
-                and audit.relaxation
-                and self.options.tiers is None
-                and not custom_tiers(self.cluster)
-            ):
-                with containing_errors(), suppress(OutOfTime), deadline.enforced():
-                    bound_open_tiers(audit.relaxation, incumbent, deadline.fraction(_RAISING_SHARE))
-                publish(incumbent.bounds())
-            audit.check_answer(incumbent, certify_all=self.options.certifier is not None)
-            publish(incumbent.bounds())
-            publish(self._with_branching())
+                    incumbent.add_bound(replace(bounds[each.tier], given=given, certificate=each))
+            yield

@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
 from ..failures import containing_errors
-from ..turns import Account, Focus
+from ..turns import Account, Focus, success_rate
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator, Sequence
@@ -245,6 +245,7 @@ class _Scheduler:
         method = self._methods[rank]
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
+        weight *= success_rate([self._accounts[method, k] for k in range(tier)])  # tiers tend to be alike
         is_urgent = is_main and not (distance and method.looks_ahead) and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)

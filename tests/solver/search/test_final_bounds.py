@@ -65,9 +65,12 @@ def test_a_wrong_late_bound_is_withdrawn_with_a_note(monkeypatch):
     assert "withdrawn" in plan.notes[0]
 
 
-def test_a_lost_process_costs_only_its_bounds(monkeypatch):
-    monkeypatch.setattr(FinalBounds, "raised", lambda *_: os._exit(1))
-    assert solved().tiers[0].bound == 7
+def test_the_work_of_a_lost_process_is_repeated(monkeypatch):
+    run, parent = FinalBounds.run, os.getpid()
+    monkeypatch.setattr(
+        FinalBounds, "run", lambda *args: run(*args) if os.getpid() == parent else os._exit(1)
+    )
+    assert solved().status == "OPTIMAL"
 
 
 def test_ctrl_c_during_the_final_bounds_returns_the_replayed_plan(monkeypatch):
