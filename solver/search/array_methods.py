@@ -46,7 +46,6 @@ class LocalSearchMethod(Method):
         super().__init__(state)
         self._arrays = arrays
         self.unavailable = False  # whether the kernel or the array model will never be there
-        self._constructed = False
         self._stalled: set[int] = set()  # the tiers whose last turn gained nothing
 
     def exclusion_key(self, tier: int) -> Hashable:
@@ -56,12 +55,14 @@ class LocalSearchMethod(Method):
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is loaded or worth trying to load."""
         if (local := self._arrays.local) is not None:
-            return tier < self._arrays.n_tiers and (not self._constructed or local.can_change_tier(tier + 1))
+            return tier < self._arrays.n_tiers and (
+                not self._arrays.has_constructed or local.can_change_tier(tier + 1)
+            )
         return tier < self._arrays.n_tiers and not self.unavailable and not is_compiling()
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start."""
-        return not self._constructed
+        return not self._arrays.has_constructed
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -76,11 +77,11 @@ class LocalSearchMethod(Method):
         deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
         improved = False
         with search_lock_released():
-            if self._constructed:
+            if self._arrays.has_constructed:
                 improved = local.improve(tier + 1, deadline)
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
-        self._constructed = True
+        self._arrays.has_constructed = True
         (self._stalled.discard if improved else self._stalled.add)(tier)
         self.state.record_improvement(improved)
         return local.best is not None
@@ -114,7 +115,7 @@ class RelaxedRound(RelaxedProblem):
     def has_model_for(self, tier: int) -> bool:
         """Whether the tier counts pods; the array model's last tier counts soft constraints instead."""
         is_described = tier < self._arrays.n_tiers and self.state.names[tier] != FALLBACK
-        return self._arrays.local is not None and is_described
+        return self._arrays.has_constructed and is_described
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return the relaxation, which all tiers share, building it if its kernel is ready."""

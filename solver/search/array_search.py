@@ -153,6 +153,7 @@ class ArraySearch:
         self.local: LocalSearch | None = None
         self.relaxation: NodeRelaxation | None = None
         self.kernel_missing = False
+        self.has_constructed = False  # the relaxation waits for this, since a first solution often suffices
         self._loaded: Outcome | None = None  # the last plan that local search knows
         self._decoded: Solution | None = None  # the last solution that was decoded
         self._decoding_per_step = _DECODING_PER_STEP
