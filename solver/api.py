@@ -107,7 +107,8 @@ def solve_greedy_round(
     like: Cluster | None = None,
 ) -> SolvedRound:
     """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state."""
-    return RoundRun(snapshot, SolveOptions(prefer=prefer), watch, waited, like=like).greedy()
+    with RoundRun(snapshot, SolveOptions(prefer=prefer), watch, waited, like=like) as round_:
+        return round_.greedy()
 
 
 def solve_both(

@@ -1,4 +1,4 @@
-"""The stages of one round, and their timing (docs/model.md).
+"""The stages of one round; `timetable` has their deadlines.
 
     indexing ─┬─ search ─┬─ polishing, output ──┬─ plan
               └─ greedy  └─ final bounds ───────┘
@@ -10,8 +10,7 @@ document and replaying it. Greedy and output always finish, so the search leaves
 
 from __future__ import annotations
 
-import sys
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
@@ -37,11 +36,11 @@ from .plans.objective import end_state, evaluate_outcome
 from .plans.outcome import Outcome, SolvedRound
 from .plans.replay import ReplayFailure, replay
 from .record import progress_of
+from .timetable import Timetable
 from .warm import COLD, WarmStart
-from .work import is_metering, metering
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
@@ -80,28 +79,8 @@ def _greedy_task(shared: SharedRound, needs_plan: bool, send: Callable[[_GreedyR
 #: The phase that builds the plan document, before the replay.
 PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 
-# The largest shares of the time limit that the search for plans leaves: for output, and for each of polishing
-# and the caller's work on the plan.
-_MAX_OUTPUT_SHARE: Final = 0.5
-_MAX_OPTIONAL_SHARE: Final = 0.1
-# So that a quick answer does not wait, polishing gets at most some seconds plus a share of greedy's time, and
-# certificates some seconds or that share of the run so far.
-_POLISH_SECONDS: Final = 2.0
-_CERTIFY_SECONDS: Final = 6.0
-_ELAPSED_SHARE: Final = 0.25
-# Even if no time is left, these seconds go to moving pods, and to undoing needless evictions.
-_MIN_POLISH_SECONDS: Final = 0.1
-_MIN_REPRIEVE_SECONDS: Final = 1.0
-
-# The time in which the caller explains and prints a plan, as a share of that for output.
-_PRESENTING_SHARE: Final = 0.35
-# With at least these seconds of output, a process for the final bounds is worth starting.
-_OVERLAP_SECONDS: Final = 0.3
 # With at least this many pending pods, greedy is slow enough that it runs beside the search.
 _LATE_BASELINE_PODS: Final = 1_000
-# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
-_LATE_SHARE: Final = 0.1
-_LATE_SECONDS: Final = 2.0
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 
@@ -125,15 +104,12 @@ class RoundRun:
         cluster: Cluster | None = None,
         follow_up: Callable[[Cluster], float] | None = None,
     ) -> None:
-        self._follow_up = follow_up
-        self._options = options
+        self._time = Timetable(options, self._greedy_seconds, self._output_seconds)
         self._after = after
         self._listener = listener
         self._loading_seconds = waited
-        self._start = monotonic()
         self._stopwatch = Stopwatch()
         self._interrupted = False
-        self._work_done = 0.0  # under a work limit
         self._processes = ExitStack()
         self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         snapshot = options.applied_to(snapshot)
@@ -141,6 +117,7 @@ class RoundRun:
             snapshot, listener, like=like if after is None else after.cluster
         )
         require_supported(self._cluster)
+        self._time.follow_up_factor = follow_up(self._cluster) if follow_up else 0.0
         self._task: BackgroundTask | None = None
         self._late_baseline: LateBaseline | None = None
         self._greedy_run: _GreedyRun | None = None
@@ -151,16 +128,16 @@ class RoundRun:
 
     def __exit__(self, *_: object) -> None:
         self._processes.close()
-        self._late_baseline = None  # it refers back to this object
+        del self._late_baseline, self._time  # they refer back to this object
 
     def start_greedy(self, *, needs_plan: bool) -> BackgroundTask | None:
         """Run greedy now or, on a large round, return the process in which it runs beside the search."""
-        cluster, options = self._cluster, self._options
+        cluster, options = self._cluster, self._time.options
         if len(cluster.pending) < _LATE_BASELINE_PODS or not has_spare_core(options):
             self._greedy_run = self.greedy_run
             return None
 
-        self._seconds_before_task = monotonic() - self._start
+        self._seconds_before_task = self._time.elapsed
         shared = SharedRound(cluster.snapshot, options, [cluster])
         self._task = task = BackgroundTask(_greedy_task, shared, needs_plan)
         self._processes.callback(task.close)
@@ -168,12 +145,12 @@ class RoundRun:
 
         # The note of an internal error is discarded: the search meets the error again, and reports it.
         with collecting_errors(), containing_errors():
-            deadline = Deadline(self._start + options.time_limit)
+            deadline = Deadline(self._time.start + options.time_limit)
             if problem := problem_to_search_at_once(cluster, deadline, self._listener):
                 self._late_baseline = LateBaseline(
                     problem, lambda: task.is_busy, lambda: self.greedy_run[:2], self._end_of_search
                 )
-        self._preparing_seconds = monotonic() - self._start
+        self._preparing_seconds = self._time.elapsed
         return task
 
     @property
@@ -182,7 +159,7 @@ class RoundRun:
         if self._greedy_run is None and self._task is not None:
             self._greedy_run = self._task.receive()
         if self._greedy_run is None:
-            outcome, value = greedy_outcome(self._cluster, self._options.prefer, self._listener)
+            outcome, value = greedy_outcome(self._cluster, self._time.options.prefer, self._listener)
             self._greedy_run = _GreedyRun(outcome, value, self._stopwatch.elapsed())
         return self._greedy_run
 
@@ -208,26 +185,26 @@ class RoundRun:
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
         with collecting_errors() as errors:
-            with self._under_work_limit():
+            with self._time.under_work_limit():
                 result = self._search(progress, known)
-            if not self._awaits_greedy:
-                solved, _ = self._finished(self._with_greedy(result) or result)
-            else:
-                if not result.interrupted:  # the plan will most likely beat greedy's, so finish it meanwhile
-                    solved, result = self._finished(result)
-                if result.interrupted:
-                    raise KeyboardInterrupt
-                if with_greedy := self._with_greedy(result):
-                    solved, _ = self._finished(with_greedy)
+            solved = None
+            if self._awaits_greedy and not result.interrupted:  # the plan most likely beats greedy's
+                solved, result = self._finished(result)
+            if self._awaits_greedy and result.interrupted:
+                raise KeyboardInterrupt
+            if (with_greedy := self._with_greedy(result)) or solved is None:
+                solved, _ = self._finished(with_greedy or result)
         notes = (*solved.plan.notes, *errors, *self._overrun_notes())
-        return self._timed(replace(solved, plan=solved.plan.model_copy(update={"notes": notes})), self._start)
+        return self._timed(
+            replace(solved, plan=solved.plan.model_copy(update={"notes": notes})), self._time.start
+        )
 
     def _finished(self, result: RoundResult) -> tuple[SolvedRound, RoundResult]:
         """Run the stages after the search; also return the result as they leave it."""
-        seconds = monotonic() - self._start
+        seconds = self._time.elapsed
         task, bounded_costs = self._start_final_bounds(result), result.valuation.costs
         if result.best.admissible:
-            with self._under_work_limit():
+            with self._time.under_work_limit():
                 result = self._polished(result)
         self._interrupted |= result.interrupted
         stats = Stats(
@@ -240,7 +217,7 @@ class RoundRun:
         result = replace(result, valuation=valuation)
         result = self._with_final_bounds(result, task, is_current=bounded_costs == valuation.costs)
         plan = with_bounds(solved.plan, valuation, result.bounds)
-        progress = () if self._options.work_limit else progress_of(result.points, plan.tiers, seconds)
+        progress = () if self._time.options.work_limit else progress_of(result.points, plan.tiers, seconds)
         stats = stats.model_copy(update={"progress": progress, "methods": result.methods})
         return replace(solved, plan=plan.model_copy(update={"stats": stats})), result
 
@@ -273,13 +250,13 @@ class RoundRun:
             )
         if self._late_baseline is None or value.costs > result.valuation.costs:
             return None
-        plan = result_without_search(self._cluster, outcome, self._options.prefer)
+        plan = result_without_search(self._cluster, outcome, self._time.options.prefer)
         return replace(result, best=plan.best, valuation=plan.valuation)
 
     def _overrun_notes(self) -> list[str]:
         """Return a note with the causes if the run has clearly exceeded its time limit."""
-        limit, seconds = self._options.time_limit, monotonic() - self._start
-        if self._options.work_limit is not None or seconds <= (1 + _LATE_SHARE) * limit + _LATE_SECONDS:
+        limit, seconds = self._time.options.time_limit, self._time.elapsed
+        if not self._time.is_late:
             return []
         greedy, output = self.greedy_run.duration.wall, self._last_output_seconds or 0.0
         search = seconds - output - (0 if self._task else greedy)
@@ -289,31 +266,11 @@ class RoundRun:
             f"{output:.1f} s; greedy and the replay always finish, so raise the limit"
         ]
 
-    @contextmanager
-    def _under_work_limit(self) -> Iterator[None]:
-        """Let the block count work instead of time, if there is a work limit.
-
-        In the block, `monotonic()` returns work units counted from 0, and the work limit
-        serves as the time limit. One local worker makes the run repeatable.
-        """
-        options, start = self._options, self._start
-        if options.work_limit is None:
-            yield
-            return
-        self._options = replace(options, time_limit=options.work_limit, workers=1, engine="local", dask=None)
-        self._start = -self._work_done
-        try:
-            with metering():
-                yield
-                self._work_done += monotonic()
-        finally:
-            self._options, self._start = options, start
-
     @cached_property
     def _audit(self) -> Audit:
         from .search.audit import Audit
 
-        return Audit(self._cluster, self._options)
+        return Audit(self._cluster, self._time.options)
 
     def _last_work(self, result: RoundResult) -> FinalBounds:
         """Return the work on those of the search's bounds that apply to a result's outcome."""
@@ -321,26 +278,20 @@ class RoundRun:
         from .search.incumbent import Incumbent
 
         incumbent = Incumbent.inheriting(self._cluster, result.best, result.valuation, result.bounds)
-        if self._options.work_limit is None:
-            worthwhile = max(_CERTIFY_SECONDS, _ELAPSED_SHARE * (monotonic() - self._start))
-            self._audit.seconds = min(self._audit.seconds, worthwhile)
-        return FinalBounds(self._cluster, incumbent, self._audit, self._options)
-
-    @property
-    def _overlaps(self) -> bool:
-        """Whether the final bounds get a process. It must be forked, to inherit the relaxation."""
-        can_fork = sys.platform == "linux" and has_spare_core(self._options)
-        return can_fork and self._output_seconds >= _OVERLAP_SECONDS
+        self._audit.seconds = min(self._audit.seconds, self._time.certifying_seconds)
+        return FinalBounds(self._cluster, incumbent, self._audit, self._time.options)
 
     def _start_final_bounds(self, result: RoundResult) -> BackgroundTask | None:
         from .search.final_bounds import FinalBounds
 
-        if result.interrupted or self._audit.relaxation is None or self._awaits_greedy or not self._overlaps:
+        is_claimed = any(bound.proof == "solver only" for bound in result.bounds.values())
+        has_work = self._audit.relaxation is not None or (is_claimed and self._time.options.certifier)
+        if result.interrupted or not has_work or self._awaits_greedy or not self._time.overlaps:
             return None
         work = self._last_work(result)
-        deadline = self._end_of_bounds(result.valuation)
+        deadline = self._time.end_of_bounds(result.valuation)
         # Checks that run beside the output do not delay the answer.
-        self._audit.seconds = min(self._audit.seconds + self._output_seconds, deadline.remaining)
+        self._audit.seconds = min(self._audit.seconds + self._time.output_seconds, deadline.remaining)
         task = BackgroundTask(FinalBounds.run, work, deadline)
         self._processes.callback(task.close)
         return task
@@ -349,7 +300,7 @@ class RoundRun:
         self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
     ) -> RoundResult:
         """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
-        methods, end = result.methods, self._end_of_run(result.valuation)
+        methods, end = result.methods, self._time.end_of_run(result.valuation)
 
         def take(answer: BoundsSoFar) -> None:
             nonlocal result
@@ -365,8 +316,8 @@ class RoundRun:
                 self._audit.seconds = min(self._audit.seconds, end.remaining)
             if not (self._interrupted or (answer and is_current)):
                 work = self._last_work(result)
-                with self._under_work_limit():
-                    work.run(self._end_of_bounds(result.valuation), take)
+                with self._time.under_work_limit():
+                    work.run(self._time.end_of_bounds(result.valuation), take)
         except KeyboardInterrupt:
             self._interrupted = True
         if self._interrupted:
@@ -374,23 +325,15 @@ class RoundRun:
         return result
 
     def _polished(self, result: RoundResult) -> RoundResult:
-        """Polish the best plan. Ctrl-C waits for this, unless it comes twice.
-
-        Moving pods to preferred nodes is optional, and gets a short deadline. Undoing needless evictions
-        matters more, and may use all the remaining time. At a timeout, `polished` returns its edits so far.
-        """
+        """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
         from .polish.finishing import polished
 
-        options = self._options
-        remaining = self._end_of_run(result.valuation).remaining - self._output_seconds
-        seconds = min(remaining, 2 * _MAX_OPTIONAL_SHARE * options.time_limit)
+        options = self._time.options
         baseline = {} if self._awaits_greedy else self.greedy_run.outcome.placed
-        if not is_metering():
-            seconds = min(seconds, _POLISH_SECONDS + _ELAPSED_SHARE * self._greedy_seconds)
+        move_deadline, final_deadline = self._time.ends_of_polishing(result.valuation)
         # A caller that optimises only the leading tiers does not care which nodes the pods get.
-        skips_moves = result.interrupted or options.tiers is not None
-        move_deadline = Deadline.after(0 if skips_moves else max(seconds, _MIN_POLISH_SECONDS))
-        final_deadline = Deadline.after(max(remaining, _MIN_REPRIEVE_SECONDS))
+        if result.interrupted or options.tiers is not None:
+            move_deadline = Deadline.after(0)
         try:
             with final_deadline.enforced():
                 result, interrupted = run_to_the_end(
@@ -406,18 +349,18 @@ class RoundRun:
         candidate = Outcome() if is_late else self.greedy_run.outcome
         if known is not None and (
             is_late
-            or evaluate_outcome(cluster, known, self._options.prefer).costs < self.greedy_run.value.costs
+            or evaluate_outcome(cluster, known, self._time.options.prefer).costs < self.greedy_run.value.costs
         ):
             candidate = known
         try:
             from .decomposition.search import search_round
 
-            require_engine(self._options)
+            require_engine(self._time.options)
             if not self._interrupted:
-                options = self._options
+                options = self._time.options
                 if not is_late:
                     options = replace(
-                        options, time_limit=max(self._end_of_search().at - self._start, _INSTANT)
+                        options, time_limit=max(self._end_of_search().at - self._time.start, _INSTANT)
                     )
                 with containing_errors():  # after an internal error, continues below the block
                     return search_round(
@@ -425,7 +368,7 @@ class RoundRun:
                         candidate,
                         options,
                         progress,
-                        self._start,
+                        self._time.start,
                         listener=self._listener,
                         warm_start=self._warm_start(),
                         baseline=self._late_baseline,
@@ -438,52 +381,27 @@ class RoundRun:
         # Reached after Ctrl-C, before or during the search, or after an internal error.
         from .decomposition.search import round_unsearched
 
-        return round_unsearched(cluster, candidate, self._options.prefer, interrupted=self._interrupted)
+        return round_unsearched(cluster, candidate, self._time.options.prefer, interrupted=self._interrupted)
+
+    def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
+        return self._time.end_of_search(self._audit.seconds, value)
 
     def _warm_start(self) -> WarmStart:
         """Return the warm start from the previous round."""
         return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
-    def _end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
-        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
-        limit = self._options.time_limit
-        factor = self._follow_up_factor if value is None or value.violates else 0.0
-        return Deadline(self._start + limit - min(factor * self._output_seconds, _MAX_OPTIONAL_SHARE * limit))
-
-    def _end_of_bounds(self, value: ObjectiveVector) -> Deadline:
-        return self._end_of_run(value).reserving(_PRESENTING_SHARE * self._output_seconds)
-
-    def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
-        """Return when the search for plans must end, given the tiers of its best one."""
-        share, output = _MAX_OPTIONAL_SHARE * self._options.time_limit, self._output_seconds
-        if is_metering():
-            return self._end_of_run().reserving(share)
-        # Polishing scores nodes as greedy does, and replays the plan as output does.
-        finishing = output + min(share / 2, output + self._greedy_seconds)
-        checks = min(self._audit.seconds, _CERTIFY_SECONDS) if self._options.certifier else 0.0
-        return self._end_of_run(value).reserving(
-            max(finishing, checks) if self._overlaps else finishing + checks
-        )
-
-    @cached_property
-    def _follow_up_factor(self) -> float:
-        return self._follow_up(self._cluster) if self._follow_up else 0.0
-
-    @property
     def _greedy_seconds(self) -> float:
-        return monotonic() - self._start if self._awaits_greedy else self.greedy_run.duration.wall
+        return self._time.elapsed if self._awaits_greedy else self.greedy_run.duration.wall
 
-    @property
     def _output_seconds(self) -> float:
-        """The time to leave for output. It is about as long as preparing the search."""
-        seconds = self._preparing_seconds if self._awaits_greedy else self._greedy_output_seconds
-        return min(seconds, _MAX_OUTPUT_SHARE * self._options.time_limit)
+        """Estimate the time for output. Without greedy's plan, take that of preparing the search."""
+        return self._preparing_seconds if self._awaits_greedy else self._greedy_output_seconds
 
     @cached_property
     def _greedy_output_seconds(self) -> float:
         """The time for the output of greedy's plan, as measured or else estimated."""
-        limit, greedy = self._options.time_limit, self.greedy_run
-        if self._options.work_limit is not None or monotonic() - self._start >= limit:
+        limit, greedy = self._time.options.time_limit, self.greedy_run
+        if self._time.options.work_limit is not None or self._time.elapsed >= limit:
             return 0.0
         seconds = self._last_output_seconds or greedy.output_seconds
         return seconds or seconds_to_finish(self._cluster, greedy.outcome, greedy.duration)
@@ -503,10 +421,10 @@ class RoundRun:
             best, valuation = outcome, value
             if scheduler == "optimal" and best.admissible:
                 best, valuation = compliant_victims_first(
-                    self._cluster, best, valuation, self._options.prefer
+                    self._cluster, best, valuation, self._time.options.prefer
                 )
             plan = build_plan(self._cluster, best, valuation, None, scheduler, stats)
-            end = replay(self._cluster, plan, self._options.prefer, self._listener)
+            end = replay(self._cluster, plan, self._time.options.prefer, self._listener)
             return SolvedRound(plan, best, self._cluster, end), valuation
 
         with collection_paused():  # a full garbage collection costs as much as building the plan

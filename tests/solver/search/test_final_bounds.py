@@ -9,7 +9,7 @@ from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods
 
 import kubestow as ks
-from kubestow.solver import round_run
+from kubestow.solver import timetable
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search
@@ -36,7 +36,7 @@ def search_without_bounds(monkeypatch):
     ensure_compiled(relaxation_kernel)
     only_methods(monkeypatch, LocalSearchMethod)
     monkeypatch.setattr(LocalSearchMethod, "run", start_engines)
-    monkeypatch.setattr(round_run, "_OVERLAP_SECONDS", 0)
+    monkeypatch.setattr(timetable, "_OVERLAP_SECONDS", 0)
 
 
 def solved():

@@ -1,0 +1,133 @@
+"""Divide a round's time limit among the stages of `round_run`."""
+
+from __future__ import annotations
+
+import sys
+from contextlib import contextmanager
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from .deadline import Deadline, monotonic
+from .engines.engine import has_spare_core
+from .work import is_metering, metering
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+
+    from .options import SolveOptions
+    from .plans.objective import ObjectiveVector
+
+# The largest shares of the time limit that the search for plans leaves: for output, and for each of polishing
+# and the caller's work on the plan.
+_MAX_OUTPUT_SHARE: Final = 0.5
+_MAX_OPTIONAL_SHARE: Final = 0.1
+# So that a quick answer does not wait, polishing gets at most some seconds plus a share of greedy's time, and
+# certificates some seconds or that share of the run so far.
+_POLISH_SECONDS: Final = 2.0
+_CERTIFY_SECONDS: Final = 6.0
+_ELAPSED_SHARE: Final = 0.25
+# Even if no time is left, these seconds go to moving pods, and to undoing needless evictions.
+_MIN_POLISH_SECONDS: Final = 0.1
+_MIN_REPRIEVE_SECONDS: Final = 1.0
+
+# The time in which the caller explains and prints a plan, as a share of that for output.
+_PRESENTING_SHARE: Final = 0.35
+# With at least these seconds of output, a process for the final bounds is worth starting.
+_OVERLAP_SECONDS: Final = 0.3
+# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
+_LATE_SHARE: Final = 0.1
+_LATE_SECONDS: Final = 2.0
+
+
+class Timetable:
+    """The deadlines of a run that starts now. They follow two estimates, which improve when greedy ends.
+
+    `follow_up_factor` is the time for the caller's work on the plan, as a multiple of that for output.
+    """
+
+    def __init__(
+        self, options: SolveOptions, greedy_seconds: Callable[[], float], output_seconds: Callable[[], float]
+    ) -> None:
+        self.options, self.start = options, monotonic()
+        self.follow_up_factor = 0.0
+        self._greedy_seconds, self._output_seconds = greedy_seconds, output_seconds
+        self._work_done = 0.0  # under a work limit
+
+    @property
+    def elapsed(self) -> float:
+        """The seconds since the start."""
+        return monotonic() - self.start
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the run has clearly exceeded its time limit."""
+        tolerated = (1 + _LATE_SHARE) * self.options.time_limit + _LATE_SECONDS
+        return self.options.work_limit is None and self.elapsed > tolerated
+
+    @property
+    def output_seconds(self) -> float:
+        """The time to leave for building and replaying the plan."""
+        return min(self._output_seconds(), _MAX_OUTPUT_SHARE * self.options.time_limit)
+
+    @property
+    def certifying_seconds(self) -> float:
+        """The most time that the last certificates are worth."""
+        return max(_CERTIFY_SECONDS, _ELAPSED_SHARE * self.elapsed)
+
+    @contextmanager
+    def under_work_limit(self) -> Iterator[None]:
+        """Let the block count work instead of time, if there is a work limit.
+
+        In the block, `monotonic()` returns work units counted from 0, and the work limit serves as the time
+        limit. One local worker makes the run repeatable.
+        """
+        options, start = self.options, self.start
+        if options.work_limit is None:
+            yield
+            return
+        self.options = replace(options, time_limit=options.work_limit, workers=1, engine="local", dask=None)
+        self.start = -self._work_done
+        try:
+            with metering():
+                yield
+                self._work_done += monotonic()
+        finally:
+            self.options, self.start = options, start
+
+    @property
+    def overlaps(self) -> bool:
+        """Whether the final bounds get a process. It must be forked, to inherit the relaxation."""
+        can_fork = sys.platform == "linux" and has_spare_core(self.options)
+        return can_fork and self.output_seconds >= _OVERLAP_SECONDS
+
+    def end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
+        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
+        limit = self.options.time_limit
+        factor = self.follow_up_factor if value is None or value.violates else 0.0
+        return Deadline(self.start + limit - min(factor * self.output_seconds, _MAX_OPTIONAL_SHARE * limit))
+
+    def end_of_bounds(self, value: ObjectiveVector) -> Deadline:
+        """Return when the work on the final bounds must end."""
+        return self.end_of_run(value).reserving(_PRESENTING_SHARE * self.output_seconds)
+
+    def end_of_search(self, audit_seconds: float, value: ObjectiveVector | None = None) -> Deadline:
+        """Return when the search for plans must end, given the tiers of its best one."""
+        share, output = _MAX_OPTIONAL_SHARE * self.options.time_limit, self.output_seconds
+        if is_metering():
+            return self.end_of_run().reserving(share)
+        # Polishing scores nodes as greedy does, and replays the plan as output does.
+        finishing = output + min(share / 2, output + self._greedy_seconds())
+        checks = min(audit_seconds, _CERTIFY_SECONDS) if self.options.certifier else 0.0
+        return self.end_of_run(value).reserving(
+            max(finishing, checks) if self.overlaps else finishing + checks
+        )
+
+    def ends_of_polishing(self, value: ObjectiveVector) -> tuple[Deadline, Deadline]:
+        """Return the deadlines for moving pods, which is optional, and for undoing needless evictions."""
+        remaining = self.end_of_run(value).remaining - self.output_seconds
+        seconds = min(remaining, 2 * _MAX_OPTIONAL_SHARE * self.options.time_limit)
+        if not is_metering():
+            seconds = min(seconds, _POLISH_SECONDS + _ELAPSED_SHARE * self._greedy_seconds())
+        return Deadline.after(max(seconds, _MIN_POLISH_SECONDS)), Deadline.after(
+            max(remaining, _MIN_REPRIEVE_SECONDS)
+        )
