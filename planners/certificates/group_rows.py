@@ -6,6 +6,7 @@ group has a variable `starts[d]` for each domain d, at most one of which is 1.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -19,8 +20,15 @@ from .program import Row
 from .relaxation import all_groups
 
 if TYPE_CHECKING:
+    from ...framework.definitions.arrays import Ints
     from ...framework.rules.groups import Group
     from .relaxation import PendingClass, Relaxation
+
+    # By the pools of a domain and a group's `starts`: its least demand, and a divisor of each member's.
+    Rivals = dict[tuple[int, ...], dict[int, tuple[Ints, Ints]]]
+
+# How many of the largest demands serve as the unit of a rounded row.
+_N_UNITS = 4
 
 
 def _missing_members(group: Group) -> int:
@@ -35,17 +43,28 @@ def add_group_rows(model: Relaxation) -> None:
     cluster = model.cluster
     class_of = {pod: cls for cls in model.classes for pod in cls.pods}
     starts: dict[int, list[int]] = {}
+    rivals: Rivals = defaultdict(dict)
     for group in all_groups(cluster):
         classes = list(dict.fromkeys(class_of[pod] for pod in group.members if pod in class_of))
         if not classes or not (group.is_constrained or group.parent or isinstance(group, Composite)):
             continue
         name = f"{group.key},composite" if isinstance(group, Composite) else group.key
-        own = starts[group.index] = _add_domains(model, name, group, classes)
+        pools_by_start = _add_domains(model, name, group, classes)
+        own = starts[group.index] = list(pools_by_start)
+        # Branching on one of many similar groups would gain nothing.
+        size = f"priority={cluster.pods[classes[0].pod].priority},size={_missing_members(group)}"
+        model.branchable_sums.setdefault(f"groups[{size}]", []).extend(own)
         if isinstance(group, Composite):  # a child that lacks members has its quorum only if it starts
             lacking = [child for child in group.children if _missing_members(child)]
             needed = group.needed_groups - (len(group.children) - len(lacking))
             terms = {x: -1 for child in lacking for x in starts.get(child.index, ())}
             model.rows[f"children[{name}]"] = Row(terms | dict.fromkeys(own, max(needed, 0)), 0)
+        else:
+            amounts = model.amounts[[pod for cls in classes for pod in cls.pods]]
+            smallest = np.sort(amounts, axis=0)[: max(_missing_members(group), 1)].sum(axis=0)
+            for start, pools in pools_by_start.items():
+                rivals[tuple(pools)][start] = smallest, np.gcd.reduce(amounts, axis=0)
+    _add_whole_groups(model, rivals)
     for gang in weights_of(cluster).gangs:  # a tier may count a gang as one
         name = cluster.pods[gang.members[0]].key
         [counts] = model.add_variables(f"counts[{name}]", max_total=1, uppers=[1])
@@ -56,8 +75,10 @@ def add_group_rows(model: Relaxation) -> None:
         _add_unit(model, unit.evicted_together)
 
 
-def _add_domains(model: Relaxation, name: str, group: Group, classes: list[PendingClass]) -> list[int]:
-    """Add and return a group's `starts`. Its domains count as one unless each pool lies within one."""
+def _add_domains(
+    model: Relaxation, name: str, group: Group, classes: list[PendingClass]
+) -> dict[int, list[int]]:
+    """Add a group's `starts`, and return their pools. Its domains count as one if a pool spans several."""
     pools = sorted({pool for cls in classes for pool in cls.variables})
     domain_of_node = joint_domains(model.cluster, group)
     domains = {pool: set(domain_of_node[model.pools == pool].tolist()) for pool in pools}
@@ -76,7 +97,23 @@ def _add_domains(model: Relaxation, name: str, group: Group, classes: list[Pendi
             model.rows[f"members[{name},class={number},domain={domain}]"] = Row(
                 {start: -max_placed, **placed}, 0
             )
-    return starts
+    return dict(zip(starts, pools_by_domain.values(), strict=True))
+
+
+def _add_whole_groups(model: Relaxation, rivals: Rivals) -> None:
+    """Count each domain's capacity in whole groups: three nodes hold only one gang that needs two."""
+    victims, free = list(model.eviction_variables), model.free.copy()
+    np.add.at(free, model.initial_nodes[victims], model.amounts[victims])
+    for number, (pools, groups) in enumerate(rivals.items()):
+        demands, divisors = map(np.array, zip(*groups.values(), strict=True))
+        divisor = np.maximum(np.gcd.reduce(divisors, axis=0), 1)
+        usable = np.maximum(free[np.isin(model.pools, pools)], 0) // divisor * divisor
+        for d, capacity in enumerate(map(sum, usable.T.tolist())):
+            for unit in sorted(set(demands[:, d].tolist()) - {0})[-_N_UNITS:]:
+                terms = dict(zip(groups, (demands[:, d] // unit).tolist(), strict=True))
+                if sum(terms.values()) > capacity // unit:
+                    name = f"wholeGroups[{number},dimension={d},unit={unit}]"
+                    model.rows[name] = Row(terms, capacity // unit).reduced()
 
 
 def _add_unit(model: Relaxation, members: tuple[int, ...]) -> None:

@@ -171,9 +171,9 @@ class BranchAndBound:
     def _branch(self, values: Floats) -> tuple[str, int] | None:
         """Choose a sum of variables to branch on; return its name and its value rounded down.
 
-        Only sums with a fractional value qualify, and the result is None if there is none. Whether a gang
-        starts or a node is used is decided first, then the sums of whole blocks, then single variables. Among
-        equals, the fractional part closest to 1/2 wins.
+        Only sums with a fractional value qualify, and the result is None if there is none. How many gangs
+        start comes first, then which ones start and which nodes are used, then the sums of whole blocks, then
+        single variables. Among equals, the fractional part closest to 1/2 wins.
         """
         value_of = values.tolist()
         totals = {
@@ -183,9 +183,9 @@ class BranchAndBound:
         fractional = (name for name, total in totals.items() if abs(total - round(total)) > _TOLERANCE)
 
         def branching_order(name: str) -> tuple[int, bool, float]:
-            is_decisive = name.startswith(("starts", "used"))
+            rank = 0 if name.startswith("groups") else 1 if name.startswith(("starts", "used")) else 2
             is_single_variable = "#" in name  # `BLOCK#k`
-            return 0 if is_decisive else 1, is_single_variable, abs(totals[name] % 1 - 0.5)
+            return rank, is_single_variable, abs(totals[name] % 1 - 0.5)
 
         name = min(fractional, key=branching_order, default=None)
         return None if name is None else (name, math.floor(totals[name]))

@@ -163,3 +163,13 @@ def test_the_proto_has_names_and_the_same_optimum(tmp_path):
     model.proto.parse_text_format((tmp_path / "m.pbtxt").read_text())
     solver.solve(model)
     assert (solver.objective_value, model.proto.variables[0].name) == (2, "y[default/high-0,a]")
+
+
+def test_domains_are_counted_in_whole_gangs():
+    """A zone of three nodes holds one gang of two, although the total capacity suffices for all gangs."""
+    nodes = [ks.node(f"n{k}", zone=f"z{k // 3}") for k in range(33)]
+    gangs = [ks.group(f"g{k}", "topology.kubernetes.io/zone", gang=2) for k in range(16)]
+    pods = [pod for k in range(16) for pod in ks.pod(f"g{k}").req(cpu="3").member(f"g{k}").times(2)]
+    result = ks.solve(ks.cluster(nodes, gangs, pods), work_limit=6)
+    assert (result.plan.tiers[0].bound, result.plan.tiers[0].proof) == (22, "certified")
+    assert ks.check(result).holds
