@@ -24,7 +24,7 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 _FOCUS_SHARE: Final = 0.55
 _SHARE_BELOW_WIDE_GAP: Final = 0.14
 # The share of that time without a gain after which it loses the focus, and the same if it is nearly closed.
-_PATIENCE: Final = 0.36
+_PATIENCE: Final = 0.65
 _PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
 # It first gets this many turns, so that several methods can try.
 _MIN_TURNS: Final = 3

@@ -284,9 +284,9 @@ class NodeRelaxation:
         """Return a tier's search. If the costs above have changed, its iterations and dives count from 0."""
         if not self.has_started(given):
             linear = self._new_master(given, start, patterns=False)
-            # What is scarce for a tier above is scarce here too, so its dual values are a good start.
-            scarce = [k for k in tuple(self._capacity_prices) if k < len(given)]
-            if scarce and max(scarce) + 1 not in linear.tight_tiers:
+            # What is scarce for an open tier above is scarce here too, so its dual values are a good start.
+            above = [k for k in tuple(self._capacity_prices) if k < len(given)]
+            if scarce := [k for k in above if self.bound(given[:k]) < given[k]]:
                 linear.prices += self._searches[max(scarce)].linear.prices
             self._searches[len(given)] = _TierSearch(linear)
         search = self._searches[len(given)]

@@ -151,7 +151,7 @@ def test_the_search_ends_once_no_turn_can_gain(kind):
 def test_an_exhausted_method_runs_again_after_the_tier_above_has_changed():
     class ClosingFirstTierLate(Idle):
         def finish_turn(self, tier):
-            if self.state.now > LIMIT / 2:
+            if tier == 1:
                 self.state.open_gaps[0] = 0
             return True
 
@@ -185,7 +185,7 @@ def test_the_statistics_count_each_methods_turns_seconds_and_plans():
     }
 
 
-@pytest.mark.parametrize("gap, gain, seconds", [(500, 1, 56), (500, 0, 20), (5, 0, 13)])
+@pytest.mark.parametrize("gap, gain, seconds", [(500, 1, 56), (500, 0, 36), (5, 0, 13)])
 def test_a_tier_keeps_the_focus_while_it_gains_for_about_half_of_the_time(gap, gain, seconds):
     focus = Focus()
     tiers = []
