@@ -169,7 +169,7 @@ def test_domains_are_counted_in_whole_gangs():
     """A zone of three nodes holds one gang of two, although the total capacity suffices for all gangs."""
     nodes = [ks.node(f"n{k}", zone=f"z{k // 3}") for k in range(33)]
     gangs = [ks.group(f"g{k}", "topology.kubernetes.io/zone", gang=2) for k in range(16)]
-    pods = [pod for k in range(16) for pod in ks.pod(f"g{k}").req(cpu="3").member(f"g{k}").times(2)]
+    pods = [ks.pod(f"g{k}").req(cpu="3").member(f"g{k}").times(2) for k in range(16)]
     result = ks.solve(ks.cluster(nodes, gangs, pods), work_limit=6)
     assert (result.plan.tiers[0].bound, result.plan.tiers[0].proof) == (22, "certified")
     assert ks.check(result).holds
