@@ -9,6 +9,7 @@ from types import ModuleType
 from typing import Any, Final
 
 MOVED: Final[dict[str, str]] = {
+    "planners.capacity.consolidate.master": "planners.capacity.provision.master",
     "commands.suites": "api.suites",
     "reports.output_file": "models.output_file",
     "reports.boxes": "reports.terminal.boxes",
@@ -686,6 +687,7 @@ RENAMED: Final[dict[str, str]] = {
     "planners.disruption.rebalance.starts:first": "first_node",
     "reports.html.changes:content": "headline_and_blocks",
     "studies.regress.judge:comparable": "tiers_down_to",
+    "planners.capacity.consolidate.master:ConsolidationMaster": "PurchaseMaster",
     "planners.capacity.provision.master:NODES": "NEW_NODES_TIER",
     "encoders.family:never_beside": "never_bound_last",
     "api.builders.placement:PlacedDraft": "PlacementBuilder",

@@ -1,6 +1,6 @@
 """The search method that chooses new nodes and places pods in one CP-SAT model, the *master problem*.
 
-Provisioning and consolidation share it, each with its own master problem and `BuyingState`. A *purchase*
+Provisioning and consolidation share it, each with its own `BuyingState`. A *purchase*
 (`Counts`) is a number of new nodes for each offer. The master problem is a relaxation, so each purchase that
 it proposes is checked by solving the round on those nodes, and is then excluded.
 
@@ -14,7 +14,7 @@ from __future__ import annotations
 from abc import abstractmethod
 from dataclasses import dataclass, field
 from math import inf
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 from ...solver.deadline import monotonic
 from ...solver.plans.bound import Source
@@ -25,9 +25,9 @@ from ..packing.planner_state import PlannerState
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ...solver.backends.lexicographic import LexicographicResult
     from ...solver.deadline import Deadline
     from ...solver.plans.objective import TierValue
+    from .provision.master import PurchaseMaster
     from .provision.trial import Counts
 
 # The model's size is measured in pairs of a pod class and a node.
@@ -41,16 +41,6 @@ _SMALL_MODEL_SHARE: Final = 0.1
 _RESERVED_TRIALS: Final = 1.5
 # A turn has run out of time if what is left of it is less than this share of the time that it has used.
 _LEFTOVER_SHARE: Final = 0.1
-
-
-class MasterProblem(Protocol):
-    """A model whose optimum bounds every purchase that is not `excluded`."""
-
-    excluded: list[Counts]
-
-    def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
-        """Find the best purchase that is not excluded, with bounds of the tiers."""
-        ...
 
 
 @dataclass(kw_only=True)
@@ -93,7 +83,7 @@ class BuyingState(PlannerState):
         """Return the pairs of a class and a node in the master problem."""
 
     @abstractmethod
-    def master(self, max_nodes: Counts) -> MasterProblem:
+    def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
 
     @abstractmethod

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field, replace
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
@@ -22,8 +22,8 @@ from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import BuyingState
 from ..provision.daemon_nodes import nodes_for_daemons
+from ..provision.master import PurchaseMaster
 from ..provision.order import PurchaseLimits
-from .master import ConsolidationMaster
 from .round import PurchaseRound
 
 if TYPE_CHECKING:
@@ -161,9 +161,10 @@ class ConsolidationState(BuyingState):
         classes, new_nodes = len(self.problem.classes), sum(max_nodes)
         return max(classes * (new_nodes + self.problem.cluster.n_nodes), _MIN_PAIRS_PER_NEW_NODE * new_nodes)
 
-    def master(self, max_nodes: Counts) -> ConsolidationMaster:
+    def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
-        return ConsolidationMaster(self.request, max_nodes, self.listener)
+        round_on = partial(self.request.round_on, listener=self.listener, prepaid=False)
+        return PurchaseMaster(self.request.provisioning, max_nodes, None, round_on)
 
     def solve_purchase(
         self, counts: Counts, seconds: float, targets: Mapping[str, str] | None = None

@@ -1,4 +1,4 @@
-"""The master problem of provisioning: the round's CP-SAT model, with a literal for each node on offer.
+"""The master problem of a purchase: the round's CP-SAT model, with a literal for each node on offer.
 
 Every filter of the round applies to the nodes bought. In `encoders`, a node that is not bought has no
 capacity, and a domain without nodes does not count. A solution is a purchase and a placement. The encoders
@@ -6,7 +6,7 @@ add only necessary conditions, so the optimum bounds every purchase. A round the
 it provably places fewer pods, a no-good cut excludes it and the model is solved again.
 
 The model has several equivalent nodes of each offer, its *copies*. To remove that symmetry, a copy can be
-bought only if the previous one is.
+bought only if the previous one is. In a consolidation, it also has the moves, but not their order.
 """
 
 from __future__ import annotations
@@ -30,10 +30,11 @@ from ....models.kubernetes.node import HOSTNAME
 from ....models.kubernetes.pod import TopologySpreadConstraint
 from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
+from ...disruption.rebalance.spread_rows import add_final_spread_rows
 from ...packing.priced_model import NEW_NODES_TIER
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Sequence
+    from collections.abc import Callable, Container, Iterable, Sequence
 
     from ortools.sat.python import cp_model
 
@@ -42,8 +43,10 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.inputs.purchases import Catalogue
     from ....models.kubernetes.pod import Pod
+    from ....models.snapshot import Snapshot
     from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
+    from ...disruption.rebalance.round import MoveRound
     from .trial import Counts, ExpandedCluster, ProvisioningProblem
 
 PRICE = tiers.PRICE
@@ -61,16 +64,29 @@ class PurchaseMaster:
         The most nodes of each offer that can be useful; more are not modelled.
     budget : int or None
         The most that a purchase may cost, in millionths.
+    round_on : callable, optional
+        For a consolidation: builds the round of moves, in which a new node is paid for only if it is used.
     """
 
-    def __init__(self, provisioning: ProvisioningProblem, max_nodes: Counts, budget: int | None) -> None:
+    def __init__(
+        self,
+        provisioning: ProvisioningProblem,
+        max_nodes: Counts,
+        budget: int | None,
+        round_on: Callable[[Snapshot, ExpandedCluster], MoveRound] | None = None,
+    ) -> None:
         self._provisioning = provisioning
         self._budget = budget
         expanded = provisioning.expand_with_fitting_daemons(max_nodes)
-        cluster = relax_daemon_pod_rules(expanded)
+        if round_on is None:
+            cluster, mobility = relax_daemon_pod_rules(expanded), None
+        else:  # which pods may move is not known yet, so all running pods count
+            running = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
+            round_ = round_on(relax_daemon_pod_rules(expanded, running).snapshot, expanded)
+            cluster, mobility = round_.cluster, round_.mobility
         self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
-        self.problem: Problem = replace(build_problem(cluster), optional=optional)
+        self.problem: Problem = replace(build_problem(cluster, mobility=mobility), optional=optional)
         self.excluded: list[Counts] = []
 
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
@@ -84,7 +100,11 @@ class PurchaseMaster:
             nodes.extend(terms)
         if self._budget is not None:
             model.context.model.add(price.expression() <= self._budget)
-        goals = [*levels, cost_goal(PRICE, price), cost_goal(NEW_NODES_TIER, nodes)]
+        costs = [cost_goal(PRICE, price)]
+        if self.problem.mobility is not None:  # the price then includes the existing nodes
+            add_final_spread_rows(model.context)
+            costs = [goal_of(model, PRICE, "min"), goal_of(model, tiers.MOVES, "min")]
+        goals = [*levels, *costs, cost_goal(NEW_NODES_TIER, nodes)]
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
         if result.solution is None:
             return result, None

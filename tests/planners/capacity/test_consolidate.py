@@ -15,8 +15,8 @@ from kubestow.models.moves import MoveOptions
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.consolidate import search as search_module
 from kubestow.planners.capacity.consolidate.answer import consolidate
-from kubestow.planners.capacity.consolidate.master import ConsolidationMaster
 from kubestow.planners.capacity.consolidate.provisioned import Provisioning
+from kubestow.planners.capacity.provision.master import PurchaseMaster
 from kubestow.planners.capacity.provision.owned import owned_nodes
 from kubestow.solver.backends.lexicographic import LexicographicResult
 
@@ -298,9 +298,7 @@ def test_infeasible_master_problem_proves_optimality_only_if_best_purchase_is_so
     If it is infeasible although the best purchase was not excluded, it is too tight and proves nothing. Here
     it is always infeasible, and no other search method runs.
     """
-    monkeypatch.setattr(
-        ConsolidationMaster, "search", lambda *_: (LexicographicResult(infeasible=True), None)
-    )
+    monkeypatch.setattr(PurchaseMaster, "search", lambda *_: (LexicographicResult(infeasible=True), None))
 
     def methods(state, _):
         state.solved_purchases = [state.best_purchase] if is_solved else []
