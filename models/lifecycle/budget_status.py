@@ -6,13 +6,14 @@ Others are recomputed as the disruption controller does.
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 
 from ..kubernetes.budgets import fill_status
 from ..kubernetes.pod import Pod
 from ..kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from ..snapshot import Snapshot
-from .owners import Owners, workloads_in
+from .owners import Owners, with_status, workloads_in
 
 
 def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
@@ -31,6 +32,15 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
         counts_changed = recomputed.status != old_statuses[budget.key]
         budgets.append(recomputed if counts_changed and not set_by_hand else budget)
     return replace(after, pod_disruption_budgets=tuple(budgets))
+
+
+def with_disruptions_allowed(keys: Container[str | None], allowed: int, snapshot: Snapshot) -> Snapshot:
+    """Return a snapshot in which some PDBs allow a given number of disruptions."""
+    budgets = (
+        with_status(budget, disruptions_allowed=allowed) if budget.key in keys else budget
+        for budget in snapshot.pod_disruption_budgets
+    )
+    return replace(snapshot, pod_disruption_budgets=tuple(budgets))
 
 
 def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:

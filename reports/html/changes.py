@@ -11,6 +11,8 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.workload_kinds import KindTable
+from ...models.lifecycle.daemons import keeps_node_in_use
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.provision import Provision
@@ -85,7 +87,8 @@ def _is_table_of_moves(block: Table | str) -> bool:
 def _all_node_tables(answer: ChangeAnswer, snapshot: Snapshot | None) -> list[Table]:
     """Return the tables that show the nodes before and after each change of an answer."""
     pods = snapshot.pods if snapshot else ()
-    uncounted = {pod.key for pod in pods if _is_uncounted(pod)}
+    kinds = KindTable(snapshot.custom_resources if snapshot else ())
+    uncounted = {pod.key for pod in pods if not keeps_node_in_use(pod, kinds)}
     pods_before = Counter(
         node for pod, node in _initial_nodes(answer, pods).items() if node and pod not in uncounted
     )
@@ -118,15 +121,6 @@ def _report(answer: ChangeAnswer) -> RenderableType:
         case Provision():
             return provision_report(answer)
     return what_if_report(answer)
-
-
-def _is_uncounted(pod: Pod) -> bool:
-    """Whether the pod counts omit a pod: it has finished, is terminating, or is a DaemonSet or static pod."""
-    return (
-        pod.status.phase in ("Succeeded", "Failed")
-        or pod.metadata.deletion_timestamp is not None
-        or any(owner.kind in ("DaemonSet", "Node") for owner in pod.metadata.owner_references)
-    )
 
 
 def _changes(answer: ChangeAnswer) -> Iterator[_Change]:

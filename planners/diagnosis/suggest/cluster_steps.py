@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from ....framework.rules.budgets import budgets
 from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod
+from ....models.lifecycle.budget_status import with_disruptions_allowed
 from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
 
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....models.kubernetes.node import Node
-    from ....models.kubernetes.policy import PodDisruptionBudget
     from ....models.kubernetes.resource_api import ResourceClaim
     from ....models.snapshot import Snapshot
     from .step import StepInputs
@@ -130,18 +130,8 @@ def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
                 cost=cost * extra,
                 series=f"{step_costs.BUDGET} {budget.key}",
                 level=extra,
-                lift=partial(_with_disruptions_allowed, budget.key, allowed),
+                lift=partial(with_disruptions_allowed, {budget.key}, allowed),
             )
-
-
-def _with_disruptions_allowed(key: str, allowed: int, snapshot: Snapshot) -> Snapshot:
-    def changed(budget: PodDisruptionBudget) -> PodDisruptionBudget:
-        if budget.key != key:
-            return budget
-        status = budget.status.model_copy(update={"disruptions_allowed": allowed})
-        return budget.model_copy(update={"status": status})
-
-    return replace(snapshot, pod_disruption_budgets=tuple(map(changed, snapshot.pod_disruption_budgets)))
 
 
 def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:

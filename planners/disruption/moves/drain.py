@@ -19,6 +19,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....models.errors import is_interrupt
+from ....models.lifecycle.budget_status import with_disruptions_allowed
 from ....models.progress import ignore_progress
 from ....models.results.drain import (
     Drain,
@@ -121,7 +122,7 @@ def drain(
     if not interrupted and obstacles and all(each.kind == "budget" for each in obstacles):
         seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
         remaining_search = replace(search, time_limit=seconds_left)
-        with_open_budgets = _with_one_disruption(snapshot, frozenset(each.budget for each in obstacles))
+        with_open_budgets = with_disruptions_allowed({each.budget for each in obstacles}, 1, snapshot)
         once_open = _verdict_unless_interrupted(
             partial(drain, with_open_budgets, nodes, wanted, remaining_search, progress, watch=watch)
         )
@@ -179,19 +180,6 @@ def _search_to_the_end(drain_search: _DrainSearch, baseline_run: in_name_order.N
         drain_search.accept_baseline(baseline_run)
         return False
     return True
-
-
-def _with_one_disruption(snapshot: Snapshot, budgets: Collection[str | None]) -> Snapshot:
-    """Return a cluster in which the PDBs with the keys `budgets` allow one disruption each."""
-    return replace(
-        snapshot,
-        pod_disruption_budgets=tuple(
-            item.model_copy(update={"status": item.status.model_copy(update={"disruptions_allowed": 1})})
-            if item.key in budgets
-            else item
-            for item in snapshot.pod_disruption_budgets
-        ),
-    )
 
 
 class _DrainSearch:

@@ -13,8 +13,6 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-import numpy as np
-
 from ....framework.rules.eviction_budgets import budgets_charged_for, possible_gains
 from ....framework.rules.groups import group_of
 from ....framework.rules.spread import hard_constraints
@@ -60,8 +58,7 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     obstacles += closed_budgets(move_cluster, [*task.pods, *blocking])
 
     def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
-        uncordoned = np.ones(move_cluster.cluster.n_nodes, dtype=np.bool_)
-        uncordoned[[*nodes, *task.initially_cordoned]] = False
+        uncordoned = move_cluster.nodes_except((*nodes, *task.initially_cordoned))
         shortage = slot_shortage(move_cluster, state, need.pods, need.number, uncordoned)
         if shortage is not None:
             return _capacity_obstacle(task, nodes, need).model_copy(update={"shortage": shortage})

@@ -189,7 +189,7 @@ class Descent:
                 crowding += np.append(self._counts[k], 0)[self._skews[k].domain_of[best]]
             return tightest_node(state, replacement, best[crowding == crowding.min()])
 
-        if excess_changes.min() >= 0 or not self._has_retries(pod):
+        if excess_changes.min() >= 0:
             return False
         self._state, steps = try_moving(self._problem, self._state, [pod], excess_changes < 0, choose)
         if steps is None:
@@ -254,11 +254,6 @@ class Descent:
         del self._moves[n_steps:]
         self._moved.remove(supporter)
         return False
-
-    def _has_retries(self, pod: int) -> bool:
-        """Whether the pod's Job, if it has one, survives another eviction."""
-        job = self._mobility.rules.allowances.job_of.get(pod)
-        return job is None or len(self._moved.intersection(job.pods)) < job.retries
 
 
 class SkewBounds:
