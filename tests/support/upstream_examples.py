@@ -25,15 +25,16 @@ def unmodelled_names(snapshot):
 
 
 def report(project, checkout):
-    totals, causes = Counter(), Counter()
+    totals, causes, errors = Counter(), Counter(), []
     for file in sorted(checkout.rglob("*.y*ml")):
         path = str(file.relative_to(checkout))
         if not re.search(r"(examples?|samples|docs)/", path) or "vendor/" in path:
             continue
         try:
             snapshot = load_snapshot(file, expand=True)
-        except KubestowError:
+        except KubestowError as error:
             totals["refused"] += 1
+            errors.append(str(error))
             continue
         if snapshot.pods or snapshot.custom_resources:
             names = unmodelled_names(snapshot)
@@ -42,6 +43,8 @@ def report(project, checkout):
     print(f"{project.name}: {totals['conditional']} of {totals['read']}; {totals['refused']} do not load")
     for name, number in causes.most_common():
         print(f"{number:5} {name}")
+    for error in errors:
+        print(f"      {error}")
 
 
 if __name__ == "__main__":
