@@ -31,13 +31,18 @@ def with_notes_and_conditions(
     plan_notes = [note for plan in plans for note in plan.notes]
     plan_conditions = [condition for plan in plans for condition in plan.conditions]
     distinct_notes = tuple(dict.fromkeys((*notes, *document.notes, *plan_notes, *collected_notes())))
-    pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
-    for condition in (*conditions, *document.conditions, *plan_conditions):
-        pods_by_cause.setdefault(condition.cause, {}).update(dict.fromkeys(condition.pods))
-    merged = tuple(VerdictCondition(cause=cause, pods=tuple(pods)) for cause, pods in pods_by_cause.items())
+    merged = merged_conditions((*conditions, *document.conditions, *plan_conditions))
     return document.model_copy(
         update={"notes": distinct_notes, "conditions": merged, "extensions": tuple(map(str, ACTIVE))}
     )
+
+
+def merged_conditions(conditions: Iterable[VerdictCondition]) -> tuple[VerdictCondition, ...]:
+    """Return one condition for each cause."""
+    pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
+    for condition in conditions:
+        pods_by_cause.setdefault(condition.cause, {}).update(dict.fromkeys(condition.pods))
+    return tuple(VerdictCondition(cause=cause, pods=tuple(pods)) for cause, pods in pods_by_cause.items())
 
 
 def dict_with_notes(

@@ -35,6 +35,7 @@ from ..studies.regress.timing import (
     time_schedulers,
 )
 from ..studies.rows import versions
+from .notes import with_notes_and_conditions
 from .observer import SILENT, Observer
 
 _VERSION: Final = versions()["kubestow"]
@@ -195,6 +196,8 @@ def _solve_and_judge(
     solved = solve_suite(rounds, options, announce_row, scheduler)
     judgements = judge_suite(solved, known, _VERSION, complete_suite=complete_suite)
     result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
+    conditions = (item for row in solved.results.values() for item in row.conditions or ())
+    result = with_notes_and_conditions(result, (), conditions)
     return JudgedSuite(suite, known, solved, result, scheduler=scheduler)
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import click
 
 from .help import Command
-from .inputs import gates_option, kube_version_option, stdin_once
+from .inputs import gates_option, harmless_option, kube_version_option, stdin_once
 from .printing import Printing, pod_names, printing
 from .stderr import note
 
@@ -30,25 +30,38 @@ Examples:
 @printing("wide", "name", "json", names_help="the requeued pods", pods=True)
 @gates_option
 @kube_version_option
-def hints(cases: tuple[str, ...], printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
+@harmless_option
+def hints(
+    cases: tuple[str, ...],
+    printing: Printing,
+    feature_gates: str,
+    kube_version: KubeVersion,
+    assume_harmless: tuple[str, ...],
+) -> None:
     """Show which cluster events requeue which pods.
 
     CASES are JSON Lines files, optionally gzipped, or `-` for standard input. Each line {"id", "plugin",
     "pod", "old", "new", "objects"} asks whether the change from old to new requeues a pod that the plugin
     rejected.
     """
+    from ..api.notes import dict_with_notes, merged_conditions
     from ..api.queueing import judge_cases
     from ..reports.diagnosis.hints import hints_report
+    from ..reports.rounds.conditions import with_conditions
 
-    verdicts = judge_cases(cases, feature_gates, kube_version)
+    results = judge_cases(cases, feature_gates, kube_version, assume_harmless)
+    verdicts = [(case, verdict) for case, verdict, _ in results]
     view = printing.view(" ".join(cases), (case.pod for case, _ in verdicts))
     if printing.output == "json":
-        for case, verdict in verdicts:
-            document = {"id": case.name, **verdict.document()}
+        for case, verdict, conditions in results:
+            document = dict_with_notes({"id": case.name, **verdict.document()}, (), conditions)
             printing.emit(document, partial(hints_report, [(case, verdict)]), compact=True)
         return
     requeued = view.shown(case.pod.key for case, verdict in verdicts if verdict.queue)
-    printing.emit({}, partial(hints_report, verdicts, view), partial(pod_names, requeued))
+    merged = merged_conditions(item for _, _, conditions in results for item in conditions)
+    printing.emit(
+        {}, lambda: with_conditions(hints_report(verdicts, view), merged), partial(pod_names, requeued)
+    )
 
 
 @click.command(
@@ -66,17 +79,31 @@ Examples:
 @printing("wide", "name", "json", names_help="the pods still pending at the end", pods=True)
 @gates_option
 @kube_version_option
-def queue(script: str, printing: Printing, feature_gates: str, kube_version: KubeVersion) -> None:
+@harmless_option
+def queue(
+    script: str,
+    printing: Printing,
+    feature_gates: str,
+    kube_version: KubeVersion,
+    assume_harmless: tuple[str, ...],
+) -> None:
     """Run a script through the scheduling queue.
 
     Shows the queue's contents after each step. SCRIPT is a JSON or YAML list of {"name", "objects", "trace"},
     or `-` for standard input. Each step has a time `at` in seconds and an `op`: event (old, new), pop, fail
     (pod, plugins, pending), bound (pod), activate (pod) or wait. Ticks and flushes run automatically.
     """
+    from ..api.notes import merged_conditions, recorded_conditions
     from ..api.queueing import replay_script
     from ..reports.diagnosis.queue import left_in_queue, queue_report
+    from ..reports.rounds.conditions import with_conditions
 
-    documents, pods = replay_script(script, feature_gates, kube_version, note)
+    documents, pods = replay_script(script, feature_gates, kube_version, note, assume_harmless)
     view = printing.view(script, pods)
     remaining = view.shown(key for document in documents for key in left_in_queue(document))
-    printing.emit(documents, partial(queue_report, documents, view), partial(pod_names, remaining))
+    merged = merged_conditions(item for each in documents for item in recorded_conditions(script, each))
+    printing.emit(
+        documents,
+        lambda: with_conditions(queue_report(documents, view), merged),
+        partial(pod_names, remaining),
+    )

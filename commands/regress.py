@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -116,6 +115,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
     file. Existing files are never overwritten.
     """
     from ..api.suites import first_run
+    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.regress import created_report
 
     read_search_options(cli_options)  # validate before anything is read
@@ -130,7 +130,10 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
             f"{solved.unsolved_names} failed, so no suite was created; fix the cause and repeat",
         )
     solved.record()
-    printing.emit(result.model_dump(by_alias=True), partial(created_report, result, solved.suite.known_file))
+    printing.emit(
+        result.model_dump(by_alias=True),
+        lambda: with_conditions(created_report(result, solved.suite.known_file), result.conditions),
+    )
 
 
 @regress.command(
@@ -203,11 +206,16 @@ def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
 
 
 def _print(result: Regression, printing: Printing) -> None:
+    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.regress import regress_report
 
     wide = printing.output == "wide"
     names = [item.instance for item in result.instances if not item.holds]
-    printing.emit(result.model_dump(by_alias=True), partial(regress_report, result, wide=wide), lambda: names)
+    printing.emit(
+        result.model_dump(by_alias=True),
+        lambda: with_conditions(regress_report(result, wide=wide), result.conditions),
+        lambda: names,
+    )
 
 
 def _exit_if_interrupted(result: Regression) -> None:

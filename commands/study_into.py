@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 import click
@@ -47,6 +46,7 @@ def study_into(
 ) -> None:
     """Run a study file into a folder; exit with an error code if runs remain or failed."""
     from ..api.studies import run_into
+    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.summary import session_report
 
     if len(files) != 1:
@@ -67,7 +67,10 @@ def study_into(
         quiet=is_quiet(),
         **storage_options,
     )
-    printing.emit(session.model_dump(by_alias=True), partial(session_report, session))
+    printing.emit(
+        session.model_dump(by_alias=True),
+        lambda: with_conditions(session_report(session), session.conditions),
+    )
     if session.interrupted:
         exit_with(INTERRUPTED, "interrupted; repeat the command to resume")
     if session.failed:

@@ -28,7 +28,6 @@ from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_notes
 from .gangs.translate import translated
-from .notes.unmodelled import unmodelled_fields
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects
 
@@ -175,7 +174,8 @@ def _assemble(
     return replace(
         snapshot,
         unmodelled=tuple(
-            f"not modelled: the {kind} field {field}" for kind, field in objects.unknown.unmodelled
+            f"not modelled: the KubeSchedulerConfiguration field {field}"
+            for field in objects.unmodelled_settings
         ),
         expanded=frozenset(pod.key for pod in pods[existing:]),
         notes=(
@@ -183,6 +183,5 @@ def _assemble(
             *(() if expand else unexpanded_notes(objects, snapshot.pods)),
             *(() if expand else missing_claim_notes(snapshot)),
             *rejections,
-            *unmodelled_fields(snapshot, objects.unknown.unmodelled),
         ),
     )

@@ -33,7 +33,8 @@ def conditions_of(
     by_scheduler = _caveats_by_scheduler(snapshot)
     gated_peers = peers_of_gated_members(snapshot)
     rules = UnmodelledRules(snapshot)
-    pods_by_cause: dict[str, dict[str, None]] = {}  # the inner dictionaries are ordered sets
+    # The inner dictionaries are ordered sets.
+    pods_by_cause: dict[str, dict[str, None]] = {cause_of(kind): {} for kind in rules.unread_workloads()}
     for pod, placed in verdicts:
         scheduler = pod.spec.scheduler_name
         caveats = [*(pod.spec.queueing or UNQUEUED).caveats, *by_scheduler.get(scheduler, ())]
@@ -52,20 +53,20 @@ def conditions_of(
     return tuple(VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods_by_cause.items())
 
 
+def general_causes(snapshot: Snapshot) -> list[str]:
+    """Return the causes that kube-scheduler's unmodelled feature gates and settings give to every pod."""
+    return [
+        *(f"not modelled: the feature gate {gate}" for gate in sorted(snapshot.feature_gates.unmodelled)),
+        *(cause for cause in snapshot.unmodelled if not is_declared_harmless(cause.split()[-1], snapshot)),
+    ]
+
+
 def _caveats_by_scheduler(snapshot: Snapshot) -> dict[str, list[Caveat]]:
     """Return the caveats that apply to all pods of each profile, by its scheduler name."""
     profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
-    general = [
-        Caveat(f"not modelled: the feature gate {gate}") for gate in sorted(snapshot.feature_gates.unmodelled)
-    ]
-    general += [
-        Caveat(cause)
-        for cause in snapshot.unmodelled
-        if not is_declared_harmless(cause.split()[-1], snapshot)
-    ]
     return {
         profile.scheduler_name: [
-            *general,
+            *map(Caveat, general_causes(snapshot)),
             *(Caveat(f"not modelled: {text}") for text in group_settings(profile)),
         ]
         for profile in profiles

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 from ..models.errors import KubestowError
 from ..models.results.study import ERROR
+from ..models.results.study_row import conditions_in
 from ..solver.engines.base import Lost
 from ..solver.engines.engine import engine_for
 from .rows import failed
@@ -18,6 +19,7 @@ from .rows import failed
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
+    from ..models.plan_model import VerdictCondition
     from ..solver.engines.base import Work
     from ..solver.options import SolveOptions
     from .folder import StudyWriter
@@ -56,6 +58,7 @@ class Executed(NamedTuple):
     now: int
     failed: int
     interrupted: bool
+    conditions: tuple[VerdictCondition, ...] = ()
 
 
 def execute(
@@ -133,4 +136,5 @@ def execute(
         now=completed,
         failed=failures,
         interrupted=interrupted or previously_done + completed < len(runs),
+        conditions=conditions_in(rows[0] for run, rows in stored.items() if run in planned),
     )

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..models.plan_model import VerdictCondition
 from ..models.results.study_report import FailedRun, StudyReport
+from ..models.results.study_row import conditions_in
 from .folder import StudyFolder
 from .results import Result, paired_with_best, results_of
 from .statistics.bootstrap import Bootstrap
@@ -34,9 +34,8 @@ def report_of(path: str | Path, bootstrap: Bootstrap | None = None) -> StudyRepo
     planned = folder.planned
     results = results_of(row for run in planned for row in stored.get(run, ()))  # one for each finished run
     pairs = paired_with_best(results)  # each scheduler's run, with the best run on the same instance
-    causes = {cause for result in results for cause in (result.first_row.conditions or "").splitlines()}
     return StudyReport(
-        conditions=tuple(VerdictCondition(cause=cause, pods=()) for cause in sorted(causes)),
+        conditions=conditions_in(result.first_row for result in results),
         study=folder.name,
         versions=_versions(folder, results),
         planned=len(planned),

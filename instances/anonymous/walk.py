@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from pydantic import BaseModel
 
+from ...models.ecosystem.projects import KUBERNETES
 from ...models.kubernetes.config import ARGUMENTS, PluginConfig
 from ...models.kubernetes.kueue import DEFAULT_POD_SET, PodSet, PodSetStatus
 from ...models.kubernetes.kueue_assignments import TopologyAssignment
@@ -18,7 +19,6 @@ from ...models.kubernetes.resource_api import Device, DeviceCapacity, ResourceCl
 from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_requests
 from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
-from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
 from ..parsing.field_pruning import preserve_stored_marker
 from ..parsing.unknown_fields import Part, field_aliases, shape_of
@@ -74,7 +74,7 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
         if field is None:  # not in the model: keep at most the fact that the field is there
             if model in _MODELS_WITH_VOLUME_SOURCES and name in VOLUME_SOURCES and value is not None:
                 written[name] = {}
-            elif name in UNMODELLED_FIELDS and value not in ([], {}):
+            elif name in KUBERNETES.support and value not in ([], {}):
                 written[name] = None  # an explicit null, so that the loader still reports the field
             continue
         new = (

@@ -22,6 +22,7 @@ from ..parsing.documents import as_utf8, read_documents
 from ..parsing.files import read_files
 from ..parsing.json_text import read_json
 from ..parsing.timestamps import DEFAULT_START, EPOCH, NewestTimestamp
+from ..parsing.unmodelled_names import with_kubernetes_fields, with_project_fields
 
 _OPERATIONS: Final = get_args(Operation)
 _POD_OPERATIONS: Final = ("fail", "bound", "activate")
@@ -216,7 +217,7 @@ class _Reader:
         if model is None:
             return None
         try:
-            return read(model, raw, self.file)
+            return read(model, with_kubernetes_fields(model, with_project_fields(raw)), self.file)
         except InputError as error:
             path = f"{field}.{error.field}" if error.field else field
             raise self.error(path, error.message) from None

@@ -12,7 +12,7 @@ from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind
 from ...models.progress import ProgressListener, ignore_progress
 from ..parsing.field_pruning import pruned
-from ..parsing.unmodelled_names import kind_record, with_project_fields, with_stored_fields
+from ..parsing.unmodelled_names import kind_record, with_kubernetes_fields, with_project_fields
 from .client import ApiError, Client
 from .discovery import REQUESTED_KINDS, ServedKind, discover
 from .pages import pages
@@ -126,7 +126,7 @@ class ClusterReader:
                     recorded = with_project_fields(head | item)
                     raw = self._reduced(recorded) if requested.model is CustomWorkload else recorded
                     if raw is not None:
-                        raw = with_stored_fields(requested.model, raw)
+                        raw = with_kubernetes_fields(requested.model, raw)
                         yield pruned(requested.model, raw, annotations=self._annotations)
         except ApiError as error:
             self._handle_error(served, error)

@@ -1,10 +1,10 @@
 """Notes on input that affects placement but is not modelled."""
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator
 from typing import Final
 
-from ...models.conditions import GATED_MEMBER, group_settings, peers_of_gated_members
+from ...models.conditions import GATED_MEMBER, general_causes, group_settings, peers_of_gated_members
 from ...models.ecosystem.rules import UnmodelledRules, cause_of
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import UnmodelledKind
@@ -12,7 +12,7 @@ from ...models.snapshot import Snapshot
 
 # Unread kinds of the cluster autoscaler, and unread kinds of jobs.
 _POLICIES: Final = frozenset(("CapacityQuota", "ProvisioningRequest"))
-_JOBS: Final = frozenset(("SparkApplication", "TrainJob", "PodCliqueSet", "Workflow", "JobFlow"))
+_JOBS: Final = frozenset(("SparkApplication", "PodCliqueSet", "Workflow", "JobFlow"))
 
 
 def with_pod_count(text: str, pods: int, *, at_most: bool = False) -> str:
@@ -38,13 +38,6 @@ def pending_pods(snapshot: Snapshot) -> int:
     return sum(not (pod.spec.node_name or pod.is_terminal) for pod in snapshot.pods)
 
 
-def unmodelled_fields(snapshot: Snapshot, users: Mapping[tuple[str, str], Collection[str]]) -> Iterator[str]:
-    """Describe fields that the reader found, given the objects that use each by kind and field."""
-    for (kind, field), objects in users.items():
-        pods = len(objects) if kind == "Pod" else pending_pods(snapshot)
-        yield with_pod_count(f"not modelled: the {kind} field {field}", pods, at_most=kind != "Pod")
-
-
 def unmodelled(snapshot: Snapshot) -> Iterator[str]:
     """Describe other schedulers, and the keys, fields, gates and profile settings that have no effect."""
     profiles = {
@@ -65,5 +58,5 @@ def unmodelled(snapshot: Snapshot) -> Iterator[str]:
             yield with_pod_count(cause_of(name), number)
     if blocked := peers_of_gated_members(snapshot):
         yield with_pod_count(GATED_MEMBER, len(blocked))
-    for gate in sorted(snapshot.feature_gates.unmodelled):
-        yield with_pod_count(f"not modelled: the feature gate {gate}", pending_pods(snapshot), at_most=True)
+    for cause in general_causes(snapshot):
+        yield with_pod_count(cause, pending_pods(snapshot), at_most=True)

@@ -42,8 +42,8 @@ from .simulator_export import unwrap_export
 from .submitted import JOB_TEMPLATE, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
 from .timestamps import NewestTimestamp
-from .unknown_fields import UnknownFields, with_misspelling_hint
-from .unmodelled_names import kind_record, with_project_fields, with_stored_fields
+from .unknown_fields import UnknownFields, unknown_fields, with_misspelling_hint
+from .unmodelled_names import kind_record, with_kubernetes_fields, with_project_fields
 
 AnyObject = KubeObject | KubeSchedulerConfiguration
 T = TypeVar("T", bound=AnyObject)
@@ -92,6 +92,7 @@ class Objects:
         self._listener = listener
         self._on_object = on_object
         self.ignored: Counter[str] = Counter()
+        self.unmodelled_settings: list[str] = []
         self.unknown = UnknownFields()
         self.timestamps = NewestTimestamp()
         self._parse_cache = ParseCache()
@@ -254,10 +255,12 @@ class Objects:
         check(item, file, stored=stored)
         # The fast path would not count a spec's unknown fields, so such a spec is not reused.
         has_unknown_fields = self._inspect(file, item, raw)
-        if has_unknown_fields and stored and isinstance(item, KubeObject):
-            raw = with_stored_fields(model, raw)
+        if has_unknown_fields and isinstance(item, KubeObject):
+            raw = with_kubernetes_fields(model, raw)
             item = item.model_copy(update={"metadata": read(type(item), raw, file).metadata})
-        if not has_unknown_fields and type(item) is Pod:
+        elif has_unknown_fields:  # the scheduler's configuration, which has no annotations to record them in
+            self.unmodelled_settings = [f.path for f in unknown_fields(model, raw) if f.is_unmodelled]
+        elif type(item) is Pod:
             self._replicas.accept(item)
         share_fields_sets(item)
         self._store(file, place, item, raw)

@@ -13,11 +13,12 @@ from typing import Any, Final, NamedTuple, get_args
 from pydantic import AliasChoices, BaseModel
 from pydantic.fields import FieldInfo
 
+from ...models.ecosystem.projects import KUBERNETES
 from ...models.errors import InputError
 from ...models.kubernetes.custom import CustomPart
 from ...models.kubernetes.custom_workloads import upstream_path
 from ...models.kubernetes.resource_api import Device
-from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS, UNREAD_FIELDS
+from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
 
 _MAX_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
@@ -35,6 +36,11 @@ class UnknownField(NamedTuple):
     path: str
     nearest: str
 
+    @property
+    def is_unmodelled(self) -> bool:
+        """Whether Kubernetes does define the field, and it affects placement."""
+        return self.path.rpartition(".")[2] in KUBERNETES.support
+
 
 class UnknownFields:
     """The unknown fields of an input, by kind and by path without indices, with how often each was seen."""
@@ -42,8 +48,6 @@ class UnknownFields:
     def __init__(self) -> None:
         self._count: Counter[tuple[str, str]] = Counter()
         self._first: dict[tuple[str, str], tuple[str, UnknownField]] = {}
-        self.unmodelled: dict[tuple[str, str], set[str]] = {}
-        """By kind and field, the objects that use one of `UNMODELLED_FIELDS`."""
 
     def scan(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> bool:
         """Check an object that a model reads, and return whether it has unknown fields; `title` names it."""
@@ -51,8 +55,7 @@ class UnknownFields:
             return False
         unknown = list(unknown_fields(model, raw))
         for unknown_field in unknown:
-            if (field := unknown_field.path.rpartition(".")[2]) in UNMODELLED_FIELDS:
-                self.unmodelled.setdefault((model.model_fields["kind"].default, field), set()).add(title())
+            if unknown_field.is_unmodelled:
                 continue
             kind = (model.__name__, _INDEX.sub("", unknown_field.path))
             self._count[kind] += 1
@@ -99,7 +102,7 @@ def _unknown(shape: "Shape", raw: Mapping[str, Any], path: str) -> Iterator[Unkn
     for name in raw:
         if isinstance(name, str) and name not in shape.known:
             near = shape.likely_intended_field(name)
-            if (near or not shape.partial) and not (name in UNMODELLED_FIELDS and raw[name] in ([], {})):
+            if (near or not shape.partial) and not (name in KUBERNETES.support and raw[name] in ([], {})):
                 yield UnknownField(f"{path}{name}", near)
     for name, value in raw.items():
         part = shape.nested_fields.get(name)
@@ -135,7 +138,7 @@ class Shape:
     """
 
     def __init__(self, model: type[BaseModel]) -> None:
-        self.known: frozenset[str] = UNREAD_FIELDS.get(model.__name__, frozenset()) - UNMODELLED_FIELDS
+        self.known = UNREAD_FIELDS.get(model.__name__, frozenset()).difference(KUBERNETES.support)
         self.partial = issubclass(model, CustomPart)
         self._nearest: dict[str, str] = {}
         self.nested_fields: dict[str, Part] = {}

@@ -14,7 +14,6 @@ from ...models.ecosystem.projects import project_of_unmodelled_kind, unmodelled_
 from ...models.kubernetes.annotations import UNMODELLED
 from ...models.kubernetes.custom_workloads import is_reduced
 from ...models.kubernetes.field_paths import value_at
-from ...models.kubernetes.upstream_fields import UNMODELLED_FIELDS
 from .recognition import is_stored
 from .unknown_fields import unknown_fields
 
@@ -35,20 +34,18 @@ def _project_fields(raw: Mapping[str, Any]) -> Iterator[str]:
                     yield from unmodelled_keys({str(key): text for key, text in entries.items()})
 
 
-def with_stored_fields(model: type[BaseModel], raw: dict[str, Any]) -> dict[str, Any]:
-    """Record the unknown Kubernetes fields in a spec that an API server stored: they are no misspellings."""
-    if not is_stored(raw):
-        return raw
+def with_kubernetes_fields(model: type[BaseModel], raw: dict[str, Any]) -> dict[str, Any]:
+    """Record a spec's unmodelled Kubernetes fields. If an API server stored it, unknown ones count too."""
     names = []
     is_custom = "." in str(raw.get("apiVersion")) and ".k8s.io/" not in str(raw.get("apiVersion"))
     for field in unknown_fields(model, {"spec": raw.get("spec")}):
         path = re.sub(r"\[[^]]*\]", "", field.path)
-        if not path.startswith("spec.") or path.rpartition(".")[2] in UNMODELLED_FIELDS:
+        if not path.startswith("spec.") or not (field.is_unmodelled or is_stored(raw)):
             continue
         _, in_template, pod_path = path.partition(".template.spec.")
         if in_template and raw.get("kind") != "NodePool":
             names.append(f"Pod.spec.{pod_path}")
-        elif not is_custom:
+        elif field.is_unmodelled or not is_custom:
             names.append(f"{raw.get('kind')}.{path}")
     return _recorded(raw, names)
 

@@ -179,3 +179,17 @@ KUBEFLOW: Final = Project(
         harmless="training.kubeflow.org/{job-role operator-name replica-index}",
     ),
 )
+
+TRAINER: Final = Project(
+    name="Trainer",
+    version="2.3",
+    domains=("trainer.kubeflow.org",),
+    keys=Names(harmless="trainer.kubeflow.org/{framework managed-by support trainjob-ancestor-step}"),
+    kinds=Names(
+        harmless="""ClusterTrainingRuntime.trainer.kubeflow.org TrainingRuntime.trainer.kubeflow.org
+            Configuration.config.trainer.kubeflow.org""",
+        # Patterns are not listed in a live cluster, where the controller has created their JobSets.
+        unmodelled="OptimizationJob.* TrainJob.*",
+    ),
+)
+"""Kubeflow Trainer 2. A TrainJob's JobSet is read, but is not derived from the TrainJob and its runtime."""

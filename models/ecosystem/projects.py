@@ -8,7 +8,7 @@ from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from .node_tables import HAMI, KARPENTER
-from .operator_tables import JOBSET, KUBEFLOW, KUBERAY, LEADER_WORKER_SET
+from .operator_tables import JOBSET, KUBEFLOW, KUBERAY, LEADER_WORKER_SET, TRAINER
 from .queue_tables import COSCHEDULING, KAI, KUEUE, VOLCANO
 from .table import Names, Project
 
@@ -19,11 +19,18 @@ OTHERS: Final = Project(
 )
 """Known rules of projects that have no adapter. Their kinds may affect any pod."""
 
+KUBERNETES: Final = Names(
+    unmodelled="""compatibilityGroups derivedAttributes evictionResponders extenders
+        nodeAllocatableResourceMappings nodeAllocatableResources podPreemptionPolicy"""
+)
+"""Fields of Kubernetes, at any depth, that are no misspellings even if no API server stored their object."""
+
 PROJECTS: Final = (
     JOBSET,
     LEADER_WORKER_SET,
     KUBERAY,
     KUBEFLOW,
+    TRAINER,
     KUEUE,
     VOLCANO,
     KAI,

@@ -27,6 +27,7 @@ from ..kubernetes.workload_kinds import KindTable
 from ..lifecycle.owners import PodOwner
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .node_tables import HAMI, KARPENTER
+from .operator_tables import TRAINER
 from .projects import (
     GPU_PREFIX,
     OTHERS,
@@ -114,6 +115,11 @@ class UnmodelledRules:
                 names.update(names_on(item), *map(names_on, _templates(item)))
         return sorted(name for name in names if not is_declared_harmless(name, self._snapshot))
 
+    def unread_workloads(self) -> list[str]:
+        """Return the kinds whose pods may be missing from the round, except those declared harmless."""
+        kinds = self.shared(TRAINER.name)
+        return sorted(kind for kind in kinds if not is_declared_harmless(kind, self._snapshot))
+
     def shared(self, scope: str, namespace: str = "") -> set[str]:
         """Return the rules of a scope that are on cluster-wide objects, or on one Namespace."""
         return self._shared.get((scope, namespace), set())
@@ -153,12 +159,16 @@ class UnmodelledRules:
                 elif isinstance(item, HyperNode):
                     yield VOLCANO.name, "", name
                 elif isinstance(item, ResourceSlice | DeviceClass | DeviceTaintRule):
-                    yield _DEVICES, "", name
+                    # Devices can use a node's resources, or serve pods that have no claim.
+                    has_extended = any(c.spec.extended_resource_name for c in self._snapshot.device_classes)
+                    yield _ALL_PODS if has_extended or "nodeAllocatable" in name else _DEVICES, "", name
         custom = self._snapshot.custom_resources
         for spec in (item.spec for item in custom if isinstance(item, UnmodelledKind)):
             project = project_of_unmodelled_kind(spec.kind, spec.group)
             if project and not KindTable(custom).row(spec.kind, spec.group):
                 yield project.name, "", spec.kind
+                if project is TRAINER:  # its pods would compete with all others
+                    yield _ALL_PODS, "", spec.kind
         for pod in self._snapshot.pods:  # anti-affinity also restricts other pods
             if (names := pod.metadata.annotations.get(UNMODELLED)) and not pod.is_terminal:
                 yield from ((_ALL_PODS, "", name) for name in names.split() if "podAntiAffinity.req" in name)

@@ -143,18 +143,5 @@ _UNREAD: Final = {
     "WorkloadTemplateReference": "name podGroup podGroupReplicaKey workload",
 }
 
-UNMODELLED_FIELDS: Final = frozenset(
-    (
-        *(
-            "compatibilityGroups",
-            "derivedAttributes",
-            "nodeAllocatableResourceMappings",
-            "nodeAllocatableResources",
-        ),
-        *("evictionResponders", "podPreemptionPolicy", "extenders"),
-    )
-)
-"""Unread fields that affect placement, and are therefore reported."""
-
 UNREAD_FIELDS: Final = {name: frozenset(fields.split()) for name, fields in _UNREAD.items()}
 """Name of a model to the names, in the API's spelling, of the other fields that upstream's type has."""

@@ -7,8 +7,10 @@ simulated kube-scheduler.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from ..plan import Sense
-from ..plan_model import PlanModel
+from ..plan_model import PlanModel, VerdictCondition
 
 
 class StudyRow(PlanModel):
@@ -62,3 +64,9 @@ class StudyRow(PlanModel):
     proven: bool | None = None
     tier_seconds: float | None = None
     conditions: str | None = None
+
+
+def conditions_in(rows: Iterable[StudyRow]) -> tuple[VerdictCondition, ...]:
+    """Return the distinct conditions of some rows, which do not store the pods."""
+    causes = {cause for row in rows for cause in (row.conditions or "").splitlines()}
+    return tuple(VerdictCondition(cause=cause, pods=()) for cause in sorted(causes))

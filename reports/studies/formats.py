@@ -82,6 +82,7 @@ def statistics_csv(report: StudyReport) -> str:
             names = {name: cell(item[name]) for name in _LABEL_FIELDS if item.get(name) is not None}
             labels = {"statistic": statistic, **names, "n": item["n"]}
             writer.writerows({**labels, **number} for number in _numbers(item))
+    writer.writerows({"statistic": "conditions", "measure": cell(item.cause)} for item in report.conditions)
     return file.getvalue()
 
 

@@ -107,9 +107,12 @@ def study_csv(study: Study) -> str:
     writer = csv.writer(file, lineterminator="\n")
     external = any(item.given_admissible is not None for item in study.instances)
     columns = (*CSV_COLUMNS, *(("given", "givenAdmissible") if external else ()))
+    if any(item.conditions for item in study.instances):
+        columns += ("conditions",)
     writer.writerow(columns)
     for item in study.instances:
         fields = item.model_dump(by_alias=True)
+        fields["conditions"] = "; ".join(dict.fromkeys(each.cause for each in item.conditions or ()))
         tiers = [{**tier.model_dump(by_alias=True), "tier": tier.name} for tier in item.tiers]
         for tier in tiers or [{}]:
             cells = {**fields, **tier}

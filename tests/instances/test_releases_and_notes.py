@@ -151,7 +151,7 @@ def test_bind_mount_options_need_a_declared_feature():
     "objects, note",
     [
         (pods("p", 2, None, {"volcano.sh/revocable-zone": "*"}), "revocable-zone (2 pods)"),
-        (pods("p", 2, evictionResponders=[{"name": "x"}]), "the Pod field evictionResponders (2 pods)"),
+        (pods("p", 2, evictionResponders=[{"name": "x"}]), "the Pod field spec.evictionResponders (2 pods)"),
         ([*pods("p", 1), configuration() | {"extenders": [{}]}], "extenders (up to 1 pod)"),
         (pods("p", 2, schedulerName="other"), "=default-scheduler (2 pods)"),
     ],

@@ -19,6 +19,7 @@ CRD_FILES = {
     "LeaderWorkerSet": "config/crd/bases/*.yaml",
     "KubeRay": "ray-operator/config/crd/bases/*.yaml",
     "Kubeflow": "manifests/base/crds/kubeflow.org_*.yaml",  # kubeflow/trainer, release 1.9
+    "Trainer": "manifests/base/crds/trainer.*.yaml",
     "Kueue": "config/components/crd/bases/*.yaml",
     "Volcano": "config/crd/*/bases/*.yaml",
     "KAI": "deployments/kai-scheduler/crds/*.yaml",

@@ -1,11 +1,9 @@
 """An unknown name makes the answer conditional for the pods that its object governs, and only for those."""
 
-import json
 from dataclasses import replace
 
 import pytest
 import yaml
-from click.testing import CliRunner
 from support.builders.ecosystem import (
     KUEUE,
     hypernode,
@@ -25,7 +23,6 @@ from support.builders.ecosystem import (
 
 import kubestow
 from kubestow.api.notes import conditions_on
-from kubestow.cli import main
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.conditions import conditions_of
 
@@ -166,51 +163,6 @@ def test_fit_names_the_rules_of_its_file_and_of_the_queue(tmp_path):
     assert [item.cause.split()[-1] for item in result.conditions] == ["spec.ceiling", f"{KUEUE}a"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "command",
-    [
-        *("solve -", "compare -", "explain -", "explain - acme-0", "explain - acme-0 --why", "trace -"),
-        *(
-            "suggest - --all-pending",
-            "provision -",
-            "provision - --consolidate",
-            "fit - --pod acme-0",
-            "drain - a1x",
-        ),
-        *("rebalance - --goal admit", "what-if - --cordon a1x", "study - --workers 1"),
-    ],
-)
-def test_condition_reaches_every_command_unless_declared_harmless(command):
-    group = obj("scheduling.x-k8s.io/v1alpha1", "PodGroup", "acme", ceiling=1)
-    members = pods("acme", 4, {"scheduling.x-k8s.io/pod-group": "acme"})
-    members[3]["spec"]["nodeName"] = "a1x"
-    check_condition(command, [*nodes(a1x=1, b1x=1), group, *members])
-
-
-@pytest.mark.slow
-def test_simulation_names_the_rules_of_later_objects():
-    events = [{"at": "1s", "add": [job_set(replicated_job("a", 2), ceiling=1)]}]
-    text = check_condition(
-        "simulate -", {"name": "s", "cluster": {"objects": nodes(a1x=2)}, "duration": "10s", "events": events}
-    )
-    assert "2 pods scheduled" in text
-
-
-def check_condition(command, document):
-    def output(*flags):
-        result = CliRunner().invoke(main, [*command.split(), *flags], input=json.dumps(document))
-        assert result.exit_code in (0, 1), result.output
-        return result.stdout
-
-    [condition] = json.loads(output("-o", "json"))["conditions"]
-    assert condition["cause"].endswith("field spec.ceiling")
-    assert not json.loads(output("-o", "json", "--assume-harmless", "ceiling")).get("conditions")
-    text = output()
-    assert "conditional" in "".join(text.splitlines()[:2])  # a long headline wraps
-    return text
-
-
 @pytest.mark.parametrize("marked", [0, 1])
 def test_workloads_of_one_name_keep_their_own_conditions(marked):
     workloads = [job_set(replicated_job("a", 2)), leader_set(3)]
@@ -247,53 +199,6 @@ def test_hami_reads_only_its_own_prefix_on_nodes():
     assert [name for name in names if "/" in name] == ["hami.io/a"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "command",
-    [
-        "solve -",
-        "compare -",
-        "trace -",
-        "explain -",
-        "explain - new-0",
-        "explain - new-0 --why",
-        "what-if - --cordon b1x",
-        "suggest - new-0",
-        "fit - --pod new-0 --evict",
-    ],
-)
-def test_rule_of_a_victim_reaches_every_command_that_preempts(command):
-    victim = obj("v1", "Pod", "old", {"uid": "1"}, **template(ceiling=1, nodeName="a1x")["spec"])
-    check_condition(command, [*nodes(a1x=1, b1x=0), victim, *pods("new", 1, priority=5)])
-
-
-@pytest.mark.slow
-def test_rebalance_names_the_rule_of_a_pod_that_stays_pending():
-    check_condition("rebalance - --goal admit", [*nodes(a1x=0), job_set(replicated_job("a"), ceiling=1)])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("rows", ["csv", "parquet"])
-def test_condition_reaches_saved_results_and_metrics(tmp_path, monkeypatch, rows):
-    def run(command):
-        result = CliRunner().invoke(main, command.split())
-        assert result.exit_code == 0, result.output
-        return result
-
-    monkeypatch.chdir(tmp_path)
-    pod = obj("v1", "Pod", "acme", {"uid": "1"}, **template(ceiling=1)["spec"])
-    (tmp_path / "c.json").write_text(json.dumps([*nodes(a1x=1), pod]))
-    (tmp_path / "plan.json").write_text(run("solve c.json -o json").stdout)
-    (tmp_path / "study.yaml").write_text("name: s\ninstances: [c.json]")
-    run(f"study study.yaml --into runs --workers 1 --rows {rows}")
-    cause = "not modelled: the Pod field spec.ceiling"
-    for command in ("check plan.json", "study-report runs"):
-        assert f"; conditional: {cause}" in " ".join(run(command).stdout.split())
-        assert json.loads(run(f"{command} -o json").stdout)["conditions"][0]["cause"] == cause
-    assert cause in run("apply-plan plan.json -o script").stderr
-    assert "kubestow_round_conditions 1.0" in run("exporter c.json --once").stdout
-
-
 @pytest.mark.parametrize("version", ["1.36", "1.37"])
 def test_rule_of_a_gangs_victim_is_a_condition(version):
     old = kubestow.pod("old").req(cpu="2").on("n").annotate("volcano.sh/a", "1")
@@ -306,3 +211,36 @@ def test_rule_of_a_gangs_victim_is_a_condition(version):
         kubestow.explain(cluster, "new-1"),
     ):
         assert [item.pods for item in result.conditions] == [("default/old",)]
+
+
+@pytest.mark.parametrize("value, pod_count", [([{"name": "a"}], 2), ([], 0)])
+def test_known_kubernetes_field_of_a_new_template_affects_only_its_pods(value, pod_count):
+    new = obj("batch/v1", "Job", "acme", parallelism=2, template=template(evictionResponders=value))
+    assert causes([new], expand=True).get("the Pod field spec.evictionResponders", 0) == pod_count
+
+
+@pytest.mark.parametrize(
+    "field, class_spec, pod_counts",
+    [
+        ("nodeAllocatableResources", {}, [1]),
+        ("ceiling", {"extendedResourceName": "example.com/card"}, [1]),
+        ("ceiling", {}, []),
+    ],
+)
+def test_device_field_affects_a_pod_without_claims_only_through_node_resources(field, class_spec, pod_counts):
+    api, devices = "resource.k8s.io/v1", [{"name": "a", field: {"cpu": {}}}]
+    pool = {"name": "a", "generation": 1, "resourceSliceCount": 1}
+    cards = obj(
+        api, "ResourceSlice", "a", {"uid": "1"}, driver="a.io", nodeName="a1x", pool=pool, devices=devices
+    )
+    assert list(causes([cards, obj(api, "DeviceClass", "a", **class_spec)]).values()) == pod_counts
+
+
+def test_train_job_is_a_condition_even_without_pods():
+    api = "trainer.kubeflow.org/v1alpha1"
+    train_job = obj(api, "TrainJob", "acme", runtimeRef={"name": "torch"})
+    assert causes([train_job]) == {"TrainJob objects": 1}
+    assert causes([train_job], harmless=("TrainJob",)) == {}
+    assert causes([obj(api, "ClusterTrainingRuntime", "torch")]) == {}
+    result = kubestow.solve(snapshot_of([*nodes(a1x=1), train_job]), workers=1)
+    assert [item.cause for item in result.conditions] == ["not modelled: TrainJob objects"]

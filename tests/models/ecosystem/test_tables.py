@@ -14,6 +14,7 @@ from kubestow.models.kubernetes.kinds import CUSTOM_KINDS
 # Strings under the projects' prefixes that are gates, finalizers, controllers or resources.
 NOT_KEYS = """kueue.x-k8s.io/{admission topology concurrent-admission manager multikueue provisioning-request
     multikueue-dispatcher-{all-at-once incremental} resource-in-use workloadpriorityclass}
+    trainer.kubeflow.org/trainjob-controller
     volcano.sh/{gpu-memory gpu-number vgpu-{cores memory memory-percentage number}}"""
 each_project = pytest.mark.parametrize(
     "project", [item for item in PROJECTS if item is not OTHERS], ids=lambda item: item.name

@@ -5,7 +5,7 @@ To update it:
     PYTHONPATH=tests python -m support.docs.support_table --write
 """
 
-from kubestow.models.ecosystem.projects import PROJECTS
+from kubestow.models.ecosystem.projects import KUBERNETES, PROJECTS
 from kubestow.models.ecosystem.table import expanded
 from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
@@ -42,6 +42,7 @@ def table():
     lines = [
         "| Project | Names modelled, harmless | Conditional in some states | Conditional if set |",
         "|---|---|---|---|",
+        f"| Kubernetes |  |  | the fields `{'`, `'.join(KUBERNETES.support)}` |",
     ]
     for project in PROJECTS:
         levels = [
