@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 from support.control_plane.client import NAMESPACE, collection, pod_path, poll_until
 from support.control_plane.objects import HOST, anti_affinity, node, resource, workload
+from support.generators.quotas import ANY_FLAVOR, cluster_queue, kai_queue, resource_groups
 
 KUEUE, RACK = "kueue.x-k8s.io", "example.com/rack"
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -154,3 +155,43 @@ def test_suggested_toleration_and_quota_admit_a_suspended_job(cluster):
         assert cluster.ask("suggest", "job/train")["answers"][0]["answer"] == "placed"
         cluster.shell("""kubectl patch job train -n shop -p '{"spec":{"suspend":false}}'""")
         cluster.await_running("train")
+
+
+VOLCANO = "scheduling.volcano.sh/v1beta1"
+QUEUES_OF_ONE_CORE = {
+    "Cohort": [
+        ANY_FLAVOR,
+        resource(f"{KUEUE}/v1beta2", "Cohort", "all", spec={"resourceGroups": resource_groups(any=(1,))}),
+        *cluster_queue("team", 0, cohortName="all"),
+    ],
+    "Volcano": [
+        resource(VOLCANO, "Queue", "team", spec={"capability": {"cpu": 1}}),
+        resource(VOLCANO, "PodGroup", "pair", spec={"queue": "team", "minMember": 2}),
+    ],
+    "KAI": [
+        kai_queue("department", limit=1),
+        kai_queue("team", limit=1, parent="department"),
+        resource("scheduling.run.ai/v2alpha2", "PodGroup", "pair", spec={"queue": "team", "minMember": 2}),
+    ],
+}
+
+
+@pytest.mark.parametrize("system", QUEUES_OF_ONE_CORE)
+def test_job_fits_its_queue_after_the_suggested_patch(cluster, system):
+    if system == "Cohort":
+        job = workload("train", 1000, 2, "Job", {"suspend": True})
+        job["metadata"]["labels"] = {f"{KUEUE}/queue-name": "team"}
+    else:
+        scheduler, key = {
+            "Volcano": ("volcano", "scheduling.k8s.io/group-name"),
+            "KAI": ("kai-scheduler", "pod-group-name"),
+        }[system]
+        job = workload("train", 1000, 2, "Job", schedulerName=scheduler)
+        job["spec"]["template"]["metadata"]["annotations"] = {key: "pair"}
+    with custom_resources(cluster, *QUEUES_OF_ONE_CORE[system]):
+        cluster.add(node("n1"), job)
+        poll_until(lambda: system == "Cohort" or len(cluster.pods("train")) == 2)
+        suggestions = cluster.ask("suggest", "job/train")["answers"][0]["suggestions"]
+        [commands] = [item["kubectl"] for item in suggestions if item["steps"][0]["kind"] == "quota"]
+        cluster.shell("\n".join(commands))
+        assert cluster.ask("suggest", "job/train")["answers"][0]["answer"] == "placed"
