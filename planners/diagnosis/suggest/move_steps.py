@@ -5,7 +5,7 @@ The *subject* is the pending pod or group in question. `Step` explains the field
 
 from __future__ import annotations
 
-from itertools import islice
+from itertools import chain, islice
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.index.cluster import Cluster
+    from ....models.inputs.step_costs import StepCosts
     from .step import StepInputs
 
 # The most moves that are offered, and the most running pods that are examined to find them.
@@ -36,6 +37,7 @@ _MAX_EXAMINED: Final = 64
 def move_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step for each of the smallest movable pods that free enough capacity and fit elsewhere.
 
+    Pods that free enough only together with other steps come last.
     The steps share one series, so at most one of them is taken.
     """
     cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
@@ -45,10 +47,13 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     if not pods:
         return
     state = State.initial(cluster)
-    candidates = [
-        v for v in _blocking_pods(cluster, state, pods[0]) if _has_capacity_elsewhere(cluster, state, v)
-    ]
-    for level, v in enumerate(islice(_evictable(cluster, candidates), _MAX_STEPS), start=1):
+    alone = _blocking_pods(cluster, state, pods[0])
+    combined = [v for v in _blocking_pods(cluster, state, pods[0], inputs.costs) if v not in alone]
+    candidates = chain.from_iterable(
+        _evictable(cluster, [v for v in blocking if _has_capacity_elsewhere(cluster, state, v)])
+        for blocking in (alone, combined)
+    )
+    for level, v in enumerate(islice(candidates, _MAX_STEPS), start=1):
         info = cluster.pods[v]
         yield Step(
             kind=step_costs.MOVE,
@@ -64,13 +69,24 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
         )
 
 
-def _blocking_pods(cluster: Cluster, state: State, i: int) -> list[int]:
-    """Return the running pods whose removal alone frees enough capacity for pod i, smallest first."""
+def _blocking_pods(cluster: Cluster, state: State, i: int, costs: StepCosts | None = None) -> list[int]:
+    """Return the running pods whose removal frees enough capacity for pod i, smallest first.
+
+    With `costs`, assume that its steps also lower the requests and force-delete terminating pods.
+    """
     request = np.array(cluster.pods[i].request)[:, None]
     # By resource and node, the amount by which the request exceeds the free capacity.
     shortage = np.where(request > 0, request - (cluster.allocatable - state.requested), 0)
     lacks_capacity = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
-    running = (cluster.pods[v] for v in cluster.bound)
+    running = [cluster.pods[v] for v in cluster.bound]
+    if costs and costs.of(step_costs.REQUEST):
+        for r, name in enumerate(cluster.resources):
+            if name in ("cpu", "memory", "ephemeral-storage"):
+                shortage[r] -= int(int(request[r, 0]) * (1 - costs.request))
+    if costs and costs.of(step_costs.TERMINATING):
+        for info in running:
+            if info.terminating:
+                shortage[:, info.initial_node] -= cluster.usage[info.index]
     sufficient = (
         info
         for info in running
