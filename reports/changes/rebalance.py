@@ -64,6 +64,8 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
         effects.append(f"{count(len(best.bindings), 'pending pod')} placed")
     elif best.freed:
         effects.append(f"{count(len(best.freed), 'node')} emptied")
+    elif not best.moves:
+        effects.append("as no allowed move helps" if best.proven else "as none that helps was found")
     proof = "proven optimal" if best.proven else _unproven_text(answer)
     effort = f"{answer.stats.wall_seconds:.1f} s, replayed in {count(len(best.steps), 'step')}"
     return [

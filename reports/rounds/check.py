@@ -24,7 +24,7 @@ def check_report(document: Mapping[str, Any]) -> RenderableType:
     verified = len(claims) - failed - unchecked
     parts = [f"{count(verified, 'claim')} of {len(claims)} checked and true"]
     if failed:
-        parts.insert(0, f"{failed} wrong")
+        parts.insert(0, f"{count(failed, 'claim')} false")
     if unchecked:
         parts.append(f"{unchecked} not checked")
     title = Text.assemble(

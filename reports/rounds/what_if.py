@@ -38,7 +38,7 @@ _EFFECT_TEXTS: Final[dict[Fate, tuple[str, str]]] = {
     "queues": ("created but pending", "new pod, pending"),
     "evicted": ("evicted", "evicted only with the change"),
     "spared": ("no longer evicted", "evicted only without the change"),
-    "lost": ("lost", "lost with its node: no controller recreates it"),
+    "lost": ("lost", "lost: no controller recreates it"),
     "removed": ("removed", "removed"),
     "moves": ("on another node", "on another node"),
 }
@@ -50,7 +50,7 @@ _EFFECT_RANK: Final = {kind: number for number, kind in enumerate(_EFFECT_TEXTS)
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     """Return a table of all rounds, then each scenario's changes, tiers and pods."""
     parts: list[RenderableType] = [
-        Text(answer.instance, style="bold"),
+        Text.assemble((answer.instance, "bold"), ": scheduling before and after a change"),
         Text(f"  {_headline(answer)}", style="bold"),
         *view.filter_note,
     ]

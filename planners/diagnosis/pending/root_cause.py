@@ -212,6 +212,8 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
         for r, demand, served in zip(requests.rows, requests.amounts, requests.served_by_devices, strict=True)
         if not served
     ]
+    if absent := [cluster.resources[r] for r, _ in checked if not cluster.allocatable[r, nodes].any()]:
+        return RootCause("size", f"none of the {eligible} offers {' or '.join(absent)}")
     oversized = [
         cluster.resources[r] for r, demand in checked if (cluster.allocatable[r, nodes] < demand).all()
     ]

@@ -82,6 +82,42 @@ def test_all_modes_name_the_same_object(text):
     assert text in common_cause(snapshot_of([node("n1"), bare_pod("web", 100, **spec), *others]), "pod/web")
 
 
+GPU_LIMIT = {"containers": [{"name": "c", "image": "i", "resources": {"limits": {"nvidia.com/gpu": 1}}}]}
+
+
+@pytest.mark.parametrize(
+    "spec, others, remedy",
+    [
+        ({"schedulingGates": [{"name": "example.com/wait"}]}, [], "controller that set the gate"),
+        ({"schedulerName": "other"}, [], "correct schedulerName"),
+        (volume("data"), [], "create the missing object"),
+        (USES_CLAIM, [], "create the missing object"),
+        (*CAUSES["ResourceClaimTemplate default/t"], "create the missing object"),
+        (*CAUSES["default/data (StorageClass gp9 does not exist)"], "create the missing object"),
+        (*CAUSES['selector device.driver == "x"'], "correct the request"),
+        (*CAUSES["matches DeviceClass gpu"], "driver's ResourceSlices"),
+    ],
+)
+def test_cause_outside_the_menu_comes_with_its_remedy(spec, others, remedy):
+    snapshot = snapshot_of([node("n1"), bare_pod("web", 100, **spec), *others])
+    for ask in (ks.explain, ks.why, ks.suggest):
+        text = " ".join(str(ask(snapshot, "web")).split())
+        assert remedy in text
+        assert "rebalance" not in text
+
+
+def test_resource_that_no_node_offers_points_to_the_device_plugin():
+    snapshot = snapshot_of([node("n1"), bare_pod("web", 100, **GPU_LIMIT)])
+    assert common_cause(snapshot, "web") == "none of the eligible nodes offers nvidia.com/gpu"
+    assert "device plugin" in " ".join(str(ks.suggest(snapshot, "web", workers=1)).split())
+
+
+def test_headlines_say_that_a_settled_cluster_needs_nothing():
+    snapshot = snapshot_of([node("n1"), bare_pod("web", 100, nodeName="n1")])
+    assert "There is no pod to schedule" in str(ks.compare(snapshot, workers=1))
+    assert "0 moves, as no allowed move helps" in str(ks.rebalance(snapshot, goal="pack", workers=1))
+
+
 def test_replicas_with_different_missing_claims_share_a_cause():
     pods = [bare_pod(f"db-{k}", 1, **volume(f"data-{k}")) for k in range(2)]
     [cause] = ks.pending(snapshot_of([node("n1"), *pods])).summary.causes
