@@ -2,7 +2,6 @@
 
 import json
 import re
-import shlex
 from pathlib import Path
 
 import pytest
@@ -27,12 +26,6 @@ def run(*arguments, code=0):
     result = CliRunner().invoke(main, ["drain", *arguments])
     assert result.exit_code == code, result.output
     return result
-
-
-@pytest.mark.parametrize("command, output", BLOCKS, ids=[command for command, _ in BLOCKS])
-def test_documented_examples_match_output(command, output):
-    arguments = shlex.split(command)[2:]
-    assert run(*arguments, code=0 if "kubestow:   possible" in output else 1).stdout == output
 
 
 def test_docs_have_one_possible_and_one_impossible_drain():

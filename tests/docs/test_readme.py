@@ -4,7 +4,7 @@ import re
 
 import pytest
 from support.docs.import_graph import file_of, modules
-from support.docs.manual import CONSOLE, PAGES, commands, masked, run
+from support.docs.manual import CONSOLE, PAGES, commands, excerpt, masked, run
 from support.paths import ROOT
 
 from kubestow.cli import main
@@ -17,7 +17,7 @@ BLOCKS = [block for page in PAGES for block in CONSOLE.findall(page.read_text(en
 def test_documented_output_is_current(command, output):
     result = run(command)
     assert result.exit_code == ("impossible, proven" in output), result.output
-    assert masked(result.stdout) == masked(output), "stale output: make examples"
+    assert masked(excerpt(result.stdout, output)) == masked(output), "stale output: make examples"
 
 
 def test_every_command_has_example():

@@ -28,9 +28,15 @@ def masked(text):
     return re.sub(r"\d+\.\d s\b|(?<=goes to )n-\d\b", "*", text)
 
 
+def excerpt(output, shown):
+    """If the output shown ends in "...", cut the current output after as many sections."""
+    *sections, last = shown.split("\n\n")
+    return "\n\n".join([*output.split("\n\n")[: len(sections)], last]) if last == "...\n" else output
+
+
 def updated(block):
     """Return a console block, with its command's current output if the one shown is outdated."""
-    output = run(block[1]).stdout
+    output = excerpt(run(block[1]).stdout, block[2])
     return block[0] if masked(output) == masked(block[2]) else f"```console\n$ {block[1]}\n{output}```"
 
 
