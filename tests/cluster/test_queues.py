@@ -159,7 +159,7 @@ def test_suggested_toleration_and_quota_admit_a_suspended_job(cluster):
 
 VOLCANO = "scheduling.volcano.sh/v1beta1"
 QUEUES_OF_ONE_CORE = {
-    "Cohort": [
+    "Cohort": [  # raising the ClusterQueue's nominal quota also raises that of its cohort
         ANY_FLAVOR,
         resource(f"{KUEUE}/v1beta2", "Cohort", "all", spec={"resourceGroups": resource_groups(any=(1,))}),
         *cluster_queue("team", 0, cohortName="all"),
