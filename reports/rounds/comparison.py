@@ -105,7 +105,8 @@ def comparison_conclusion(comparison: Comparison) -> str:
     """Return a one-sentence conclusion."""
     tier = next((t for t in comparison.tiers if t.name == comparison.first_difference), None)
     if tier is None:
-        if not (comparison.given or comparison.optimal.placed() or comparison.optimal.unschedulable):
+        has_priorities = any(tier_names.LEVEL_TIER_PATTERN.fullmatch(t.name) for t in comparison.tiers)
+        if not (has_priorities or comparison.given or comparison.optimal.unschedulable):
             return "There is no pod to schedule; --reschedule compares the placement of the running pods."
         if not comparison.greedy.stats.admissible and comparison.optimal.status == "OPTIMAL":
             return "No plan beats greedy's outcome in any tier."

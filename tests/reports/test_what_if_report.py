@@ -14,7 +14,7 @@ from kubestow.reports.terminal.page import LINES, Layout
 from kubestow.solver.api import SolveOptions
 
 PAGE = """\
-cluster
+cluster: scheduling before and after a change
   pods are affected in 1 of 2 scenarios
 
 Rounds
