@@ -25,6 +25,7 @@ from .step import Step
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.index.cluster import Cluster
     from ....models.inputs.step_costs import StepCosts
     from .step import StepInputs
@@ -37,7 +38,7 @@ _MAX_EXAMINED: Final = 64
 def move_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step for each of the smallest movable pods that free enough capacity and fit elsewhere.
 
-    Pods that free enough only together with other steps come last.
+    Pods that help only together with other steps, such as a toleration for their node, come last.
     The steps share one series, so at most one of them is taken.
     """
     cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
@@ -47,11 +48,13 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     if not pods:
         return
     state = State.initial(cluster)
-    alone = _blocking_pods(cluster, state, pods[0])
-    combined = [v for v in _blocking_pods(cluster, state, pods[0], inputs.costs) if v not in alone]
+    eligible = framework_for(cluster, pods[0]).static_mask(pods[0])
+    alone = _blocking_pods(cluster, state, pods[0], eligible)
+    combined = [v for v in _blocking_pods(cluster, state, pods[0], eligible, inputs.costs) if v not in alone]
+    elsewhere = _blocking_pods(cluster, state, pods[0], ~eligible, inputs.costs)
     candidates = chain.from_iterable(
         _evictable(cluster, [v for v in blocking if _has_capacity_elsewhere(cluster, state, v)])
-        for blocking in (alone, combined)
+        for blocking in (alone, combined, elsewhere)
     )
     for level, v in enumerate(islice(candidates, _MAX_STEPS), start=1):
         info = cluster.pods[v]
@@ -69,15 +72,17 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
         )
 
 
-def _blocking_pods(cluster: Cluster, state: State, i: int, costs: StepCosts | None = None) -> list[int]:
-    """Return the running pods whose removal frees enough capacity for pod i, smallest first.
+def _blocking_pods(
+    cluster: Cluster, state: State, i: int, nodes: Bools, costs: StepCosts | None = None
+) -> list[int]:
+    """Return the pods on some nodes whose removal frees enough capacity for pod i, smallest first.
 
     With `costs`, assume that its steps also lower the requests and force-delete terminating pods.
     """
     request = np.array(cluster.pods[i].request)[:, None]
     # By resource and node, the amount by which the request exceeds the free capacity.
     shortage = np.where(request > 0, request - (cluster.allocatable - state.requested), 0)
-    lacks_capacity = framework_for(cluster, i).static_mask(i) & (shortage > 0).any(axis=0)
+    lacks_capacity = nodes & (shortage > 0).any(axis=0)
     running = [cluster.pods[v] for v in cluster.bound]
     if costs and costs.of(step_costs.REQUEST):
         for r, name in enumerate(cluster.resources):

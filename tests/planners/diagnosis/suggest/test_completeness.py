@@ -81,6 +81,7 @@ def full_node(seed, edit):
     if rng.random() < 0.6 and not edit("terminating", ""):
         items.append(bare_pod("stuck", 1000, nodeName="n1"))
         items[-1]["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
+    items[0]["spec"]["unschedulable"] = rng.random() < 0.4 and not edit("uncordon", "")
     return snapshot_of([*items, node("n3", disk="x")] if edit("addNode", "") else items)
 
 
@@ -147,7 +148,7 @@ def queued_job(seed, edit):
 
 KINDS_BY_FAMILY = {
     pod_rules: POD_KINDS,
-    full_node: ("move", "terminating", "addNode", "request"),
+    full_node: ("move", "terminating", "addNode", "request", "uncordon"),
     guarded_victims: ("budget", "priority", "deallocate"),
     gang: ("minCount", "topologyWider", "topologyDropped"),
     surge_pod: ("rollout", "matchLabelKeys", "maxSkew"),
@@ -183,6 +184,15 @@ def test_move_is_offered_if_it_frees_enough_only_with_another_step(kind, cpu):
     costs = StepCosts(costs={"move": 3, kind: 2})
     [answer] = ks.suggest(core.cluster(*objects), "web", costs=costs, workers=1).answer.answers
     assert {step.kind for step in answer.suggestions[0].steps} == {"move", kind}
+
+
+@pytest.mark.slow
+def test_move_is_offered_from_a_node_that_needs_a_toleration():
+    db = owned(bare_pod("db", 2000, nodeName="n1"), "ReplicaSet", "db")
+    snapshot = snapshot_of([node("n1", 4, taint="team"), node("n2", 2), db, bare_pod("web", 3000)])
+    costs = StepCosts(costs={"move": 3, "toleration": 3})
+    [answer] = ks.suggest(snapshot, "web", costs=costs, workers=1).answer.answers
+    assert {step.kind for step in answer.suggestions[0].steps} == {"move", "toleration"}
 
 
 def test_families_cover_every_kind_of_step():
