@@ -39,8 +39,8 @@ if TYPE_CHECKING:
     from ..kernel.tables import FloatMatrix
     from .columns import Columns
 
-# Iterations without progress after which the linear form hands over to patterns.
-_LINEAR_PATIENCE: Final = 4
+# Iterations without progress after which the linear form hands over to patterns, and those stop.
+_PATIENCE: Final = 4
 # It also hands over once its distance is below this share of the plan's gap.
 _LINEAR_SHARE: Final = 0.03
 # On a large cluster, the linear form takes a few iterations on a sample of the nodes before each full one.
@@ -204,7 +204,9 @@ class NodeRelaxation:
                 search.patterns.take_prices(search.linear)
                 search.iterations = 0
             elif search.patterns is not None and self._has_converged(search):
-                return False
+                # Even a small violation may hide a bound just above an integer, which is rounded up.
+                if search.idle >= _PATIENCE or search.master.violation < _TOLERANCE**2:
+                    return False
             self._iterate(search, deadline, overrun or deadline)
             is_solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
             is_guide = (
@@ -299,7 +301,7 @@ class NodeRelaxation:
     def _is_linear_form_done(self, search: _TierSearch, cost: int) -> bool:
         """Whether the linear form has converged, has stalled, or can close little of a plan's gap."""
         is_futile = search.iterations > 0 and search.distance <= _LINEAR_SHARE * (cost - search.estimate)
-        return is_futile or search.idle >= _LINEAR_PATIENCE or self._has_converged(search)
+        return is_futile or search.idle >= _PATIENCE or self._has_converged(search)
 
     def _has_converged(self, search: _TierSearch) -> bool:
         """Whether the master has a solution that costs no more than the bound, which then cannot rise."""
