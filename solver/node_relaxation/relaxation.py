@@ -205,7 +205,8 @@ class NodeRelaxation:
                 search.iterations = 0
             elif search.patterns is not None and self._has_converged(search):
                 # Even a small violation may hide a bound just above an integer, which is rounded up.
-                if search.idle >= _PATIENCE or search.master.violation < _TOLERANCE**2:
+                is_feasible = search.master.violation < _TOLERANCE**2
+                if is_feasible or search.idle >= _PATIENCE:
                     return False
             self._iterate(search, deadline, overrun or deadline)
             is_solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
