@@ -82,7 +82,7 @@ def test_count_option_caps_copies(run_fit):
 
 
 def test_gang_counts_as_one_copy(run_fit):
-    assert "copies of default/g that fit (2 pods each)" in run_fit("@gang").stdout
+    assert "copies of default/g that fit (2 pods each)" in " ".join(run_fit("@gang").stdout.split())
 
 
 def test_document_has_every_field(run_fit):
