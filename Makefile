@@ -70,8 +70,13 @@ solve: $(RUNTIME) ## solve the first bundled instance (installs runtime packages
 	@$(BIN)/kubestow solve
 
 test: $(STAMP) ## ruff, mypy --strict, and pytest without the slow tests
-	@$(MAKE) --no-print-directory -j2 compiled lint types
+	@$(MAKE) --no-print-directory -j2 compiled lint types $(VENV)/.collected
 	@$(MAKE) --no-print-directory unit
+
+# Caches the bytecode of the tests and their libraries, once, so that not every test process compiles it.
+$(VENV)/.collected: $(STAMP)
+	-@$(BIN)/pytest --collect-only -qq >/dev/null
+	@touch $@
 
 test-all: test test-slow ## all of `make test`, then the slow tests
 

@@ -10,10 +10,11 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 from support.paths import ROOT
-from support.quick_sample import mark_later_seeds_slow
+from support.quick_sample import mark_later_cases_slow
 from support.sweeps import is_in_slice, parse_slice, sweep_all
 
 import kubestow
+from kubestow.models.memory import bulk_allocation
 
 # No deadlines, so that slow machines pass, and fixed seeds, so that failures reproduce everywhere.
 # To try other seeds: pytest --hypothesis-profile=explore.
@@ -53,6 +54,12 @@ def pytest_configure(config: pytest.Config) -> None:
     sweep_all(enabled=config.getoption("--sweep") or bool(config.getoption("--sweep-slice")))
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    with bulk_allocation():
+        return (yield)
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if chosen := config.getoption("--sweep-slice"):
         items[:] = [item for item in items if is_in_slice(item, *chosen)]
@@ -63,7 +70,7 @@ def pytest_pycollect_makeitem():
     """Receives the cases of one test function in their written order, before any shuffling or selection."""
     collected = yield
     if isinstance(collected, list):
-        mark_later_seeds_slow(collected)
+        mark_later_cases_slow(collected)
     return collected
 
 
