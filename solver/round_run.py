@@ -290,8 +290,12 @@ class RoundRun:
             return None
         work = self._last_work(result)
         deadline = self._time.end_of_bounds(result.valuation)
-        # Checks that run beside the output do not delay the answer.
-        self._audit.seconds = min(self._audit.seconds + self._time.output_seconds, deadline.remaining)
+        # Checks do not delay the answer beside the output, or if an open tier would take the time anyway.
+        is_open = any(result.bounds[tier.name].value != tier.value for tier in result.valuation.tiers)
+        free_seconds = deadline.remaining if is_open else self._time.output_seconds
+        self._audit.seconds = min(
+            self._audit.seconds + free_seconds, deadline.remaining, self._time.certifying_seconds
+        )
         task = BackgroundTask(FinalBounds.run, work, deadline)
         self._processes.callback(task.close)
         return task

@@ -30,7 +30,7 @@ from .model import NodeModel
 from .placements import PlacementLimits
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Container, Mapping, Sequence
+    from collections.abc import Callable, Container, Hashable, Mapping, Sequence
 
     from ...models.certificate import Certificate
     from ...models.plan import Tier
@@ -58,6 +58,7 @@ class NodeVerifier:
         self.affinities = list(affinities_of(self.model))
         self.bundled = bundled_affinities(self.model, self.affinities) if version >= NODE_RELAXATION else []
         self.placement_limits: PlacementLimits | None = None
+        self._stopped: dict[Hashable, tuple[list[Knapsack], int]] = {}
 
     def assuming(self, limits: Mapping[int, Ints], victims: Container[int]) -> NodeVerifier:
         """Return a verifier that takes further facts on trust, and so can reject a bound but not certify it.
@@ -66,6 +67,7 @@ class NodeVerifier:
         """
         other = copy(self)
         other.model, other.placement_limits = copy(self.model), None
+        other._stopped = {}  # noqa: SLF001
         other.model.assumed_limits = limits
         other.model.evictions = {
             ways: [pod for pod in pods if pod in victims] for ways, pods in self.model.evictions.items()
@@ -82,7 +84,7 @@ class NodeVerifier:
         """Raise InvalidCertificate unless the certificate proves the tier's bound.
 
         The bound need hold only for plans that are at least as good as this one in the tiers `above`.
-        `spend` receives the work done, and may raise an exception to stop it.
+        `spend` receives the work done, and may raise an exception to stop it. Another call resumes there.
         """
         if tier.bound is None or not certifiable(self.model.cluster, tier):
             raise InvalidCertificate("the tier has no bound that a certificate can prove")
@@ -94,9 +96,30 @@ class NodeVerifier:
         if tier.name in certificate.cases[0].multipliers:
             raise InvalidCertificate(f"the input has no row {tier.name}")
         scale, multipliers = _as_integers(certificate.cases[0].multipliers)
+        spend, claim = _limited(spend), (tier, certificate.model_dump_json(), *above)
+        if claim not in self._stopped:
+            self._stopped[claim] = self._knapsacks(tier, above, multipliers, scale, spend)
+        knapsacks, max_profit = self._stopped[claim]
+        excess = _excess_profit(knapsacks, max_profit, spend)
+        del self._stopped[claim]
+        if excess > 0:
+            message = "its multipliers do not prove the bound"
+            if all(knapsack.is_exact for knapsack in knapsacks):
+                raise InsufficientMultipliers(message, excess / scale)
+            raise InvalidCertificate(message)
+
+    def _knapsacks(
+        self,
+        tier: Tier,
+        above: Sequence[Tier],
+        multipliers: Mapping[str, int],
+        scale: int,
+        spend: Callable[[int], None],
+    ) -> tuple[list[Knapsack], int]:
+        """Return the nodes' knapsacks, and the most total profit with which they prove a tier's bound."""
+        assert tier.bound is not None
         lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale})
         step = self._step(tier.name)
-        spend = _limited(spend)
         # Every cost is a multiple of the step, so it suffices to exceed the last multiple below the bound.
         last_multiple_below = (signed_cost(tier, tier.bound) - 1) // step * step
         min_scaled_cost = scale * last_multiple_below + 1  # the smallest integer that exceeds it, scaled
@@ -108,11 +131,7 @@ class NodeVerifier:
             else:
                 spend(_KNAPSACK_WORK)
                 knapsacks.append(subproblem)
-        if (excess := _excess_profit(knapsacks, max_profit, spend)) > 0:
-            message = "its multipliers do not prove the bound"
-            if all(knapsack.is_exact for knapsack in knapsacks):
-                raise InsufficientMultipliers(message, excess / scale)
-            raise InvalidCertificate(message)
+        return knapsacks, max_profit
 
     def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""

@@ -4,6 +4,8 @@ import pytest
 from support.runners.search_params import only_methods, set_search_parameters
 
 import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.certificates import verifier
 from kubestow.models.errors import BoundContradiction
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation
@@ -85,3 +87,18 @@ def test_each_kind_of_proof_is_shown():
     ]
     assert "proven (certified)" in str(result)
     assert "proven (solver only)" in str(result)
+
+
+def test_a_stopped_verification_resumes_without_rebuilding_its_knapsacks(monkeypatch):
+    plan, checker = (
+        ks.solve(CROWDED, work_limit=5).plan,
+        verifier.NodeVerifier(build_cluster(CROWDED.snapshot)),
+    )
+    [certificate], tier, work = plan.certificates, plan.tiers[0], []
+    with monkeypatch.context() as patch, pytest.raises(ZeroDivisionError):  # noqa: PT012
+        patch.setattr(verifier, "_excess_profit", lambda *_: 1 / 0)
+        checker.verify(tier, certificate, [])
+    with pytest.raises(verifier.InvalidCertificate):
+        checker.verify(tier.model_copy(update={"bound": 4}), certificate, [])
+    checker.verify(tier, certificate, [], work.append)
+    assert work == []
