@@ -31,7 +31,7 @@ _MIN_POLISH_SECONDS: Final = 0.1
 _MIN_REPRIEVE_SECONDS: Final = 1.0
 
 # The time in which the caller explains and prints a plan, as a share of that for output.
-_PRESENTING_SHARE: Final = 0.35
+_PRESENTING_SHARE: Final = 0.55
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
 # A run is reported as late if it exceeds its time limit by this share, plus some seconds.
