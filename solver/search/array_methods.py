@@ -82,7 +82,7 @@ class LocalSearchMethod(Method):
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         self._arrays.has_constructed = True
-        (self._stalled.discard if improved else self._stalled.add)(tier)
+        self._stalled = self._stalled - {tier} if improved else self._stalled | {tier}
         self.state.record_improvement(improved)
         return local.best is not None
 
