@@ -184,7 +184,7 @@ class Explanation(DocumentModel):
     message: str
     pod_group: str | None = None
     placement: str | None = None
-    root_cause: dict[str, str] | None = None  # the `kind` and `text` of a `PendingCause`
+    root_cause: dict[str, str] | None = None  # the `kind` and `text` of a `PendingCause`, and any `remedy`
     victims: list[str] | None = None  # preempted for the pod or its group
     causes: list[dict[str, Any]]
     nodes: list[ExplainedNode]

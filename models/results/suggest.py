@@ -59,7 +59,7 @@ class Suggestions(PlanModel):
     `complete` is true if no further suggestion exists. `alike` lists other pending pods of the class. `menu`
     counts candidate steps, `trials` the sets of steps tried, and `rounds` the rounds solved. `blocking` lists
     rules that together keep the subject pending, if there is a proof. If nothing helps, `cause` is the root
-    cause, as in `explain`.
+    cause, as in `explain`, and `remedy` what to do about it by hand.
     """
 
     subject: str
@@ -71,6 +71,7 @@ class Suggestions(PlanModel):
     suggestions: tuple[Suggestion, ...]
     blocking: tuple[str, ...] = ()
     cause: str = ""
+    remedy: str = ""
     menu: int
     trials: int
     rounds: int

@@ -3,7 +3,6 @@
 This is the whole report of `kubestow explain` without a pod name, and a section of other reports.
 """
 
-import re
 import shlex
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -32,27 +31,6 @@ _COMMANDS: Final = {
 }
 """The command to suggest for each kind of cause. Other kinds get `explain`."""
 
-_MANUAL_REMEDIES: Final = {
-    r"^held by scheduling gate (?!kubestow/)": "check the controller that set the gate, or remove it",
-    r"^no scheduler profile": "correct schedulerName, or pass --scheduler-profile if that scheduler runs",
-    r"^pod group .* is not tried": "create the group and all the members that it needs",
-    r"(?i)(class|claim|template|volume) .*(does not exist|not found)|could not find": (
-        "create the missing object or correct its name; if the cluster has it, add it to the input"
-    ),
-    r"unbound immediate": "check the claim's provisioner, or create a matching PersistentVolume",
-    r"^no (device|ResourceSlice)": "correct the request, or check the driver's ResourceSlices",
-    r"^none of the .* offers": "check the resource's name and its device plugin, or add such a node",
-    r"volumes are (on nodes that do not exist|in .* no nodes)": (
-        "add a node there, or recreate the PersistentVolumeClaim, which loses its data"
-    ),
-}
-"""Remedies that are no step of `suggest`, by a pattern in the text of the cause."""
-
-
-def manual_remedy(cause: str) -> str | None:
-    """Return what to do about a cause for which kubestow can compute no change."""
-    return next((remedy for pattern, remedy in _MANUAL_REMEDIES.items() if re.search(pattern, cause)), None)
-
 
 def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bool = False) -> str:
     """Return the next command to run for a cause. `source` holds the arguments that select the input."""
@@ -73,7 +51,7 @@ def root_cause_lines(document: Mapping[str, Any], pod: str, view: View) -> list[
     if cause.kind not in ("held", "rejected") or NO_FLAVOR in cause.text:
         command = f"kubestow suggest {view.source} {shlex.quote(pod)}"
         lines.append(Text(f"  next: {command}", no_wrap=True, overflow="ignore"))
-    elif remedy := manual_remedy(cause.text):
+    elif remedy := document["rootCause"].get("remedy"):
         lines.append(Text(f"  remedy: {remedy}"))
     return lines
 

@@ -18,7 +18,6 @@ from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
 from ..terminal.text import count, listed
-from .pending import manual_remedy
 
 if TYPE_CHECKING:
     from ...models.results.suggest import SuggestDocument, Suggestion, Suggestions
@@ -163,8 +162,8 @@ def _search_summary(document: SuggestDocument, answer: Suggestions) -> str:
     """Say what the search has proven, or what to try if it found nothing."""
     steps_text = f"The search considered {count(answer.menu, 'step')}."
     if answer.answer == "nothing":
-        if remedy := manual_remedy(answer.cause or ""):
-            return f"No set of these steps helps. {steps_text} Instead, {remedy}."
+        if answer.remedy:
+            return f"No set of these steps helps. {steps_text} Instead, {answer.remedy}."
         others = "" if document.others_may_wait else "--others-may-wait allows displacing pods, "
         return (
             f"No set of these steps helps. {steps_text} Beyond them, {others}rebalance moves several pods, "

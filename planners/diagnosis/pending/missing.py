@@ -41,8 +41,8 @@ def missing_claim_template(cluster: Cluster, i: int) -> str:
     return next((key for name in templates if (key := f"{pod.namespace}/{name}") not in existing), "")
 
 
-def unbound_claims(cluster: Cluster, i: int) -> tuple[str, str] | None:
-    """Return the keys of the PersistentVolumeClaims without a volume, and a description of their classes."""
+def unbound_claims(cluster: Cluster, i: int) -> tuple[str, str, bool] | None:
+    """Return the PersistentVolumeClaims without a volume, their classes, and whether a class is missing."""
     claims = (storage_of(cluster).claims.get(use.key) for use in uses_of(cluster).of(i).claims)
     classes = {
         item.key: item.spec.storage_class_name for item in claims if item and not item.spec.volume_name
@@ -52,7 +52,8 @@ def unbound_claims(cluster: Cluster, i: int) -> tuple[str, str] | None:
         f"StorageClass {name}{'' if name in existing else ' does not exist'}" if name else "no StorageClass"
         for name in dict.fromkeys(classes.values())
     )
-    return (", ".join(classes), ", ".join(texts)) if classes else None
+    lacks_class = not existing.issuperset(filter(None, classes.values()))
+    return (", ".join(classes), ", ".join(texts), lacks_class) if classes else None
 
 
 def unmatched_device_request(cluster: Cluster, i: int) -> str:

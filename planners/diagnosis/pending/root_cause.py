@@ -44,15 +44,17 @@ class RootCause(NamedTuple):
     """The kind and description of a cause.
 
     Only the part `name` of the text may differ between the replicas of a workload, which share one cause.
+    `remedy` says what to do if no step of `suggest` can help.
     """
 
     kind: CauseKind
     text: str
     name: str = ""
+    remedy: str = ""
 
     def document(self) -> dict[str, str]:
         """Return it as a JSON value."""
-        return {"kind": self.kind, "text": self.text}
+        return {"kind": self.kind, "text": self.text} | ({"remedy": self.remedy} if self.remedy else {})
 
 
 # Filters whose verdict does not depend on other pods, in the order in which they are applied.
@@ -76,6 +78,13 @@ _CONSTRAINTS: Final = {
     names.VOLUME_RESTRICTIONS: "a volume in use by another pod ({})",
     names.QUEUE_QUOTA: "their queue's quota",
 }
+_CREATE_OBJECT: Final = (
+    "create the missing object or correct its name; if the cluster has it, add it to the input"
+)
+# kube-scheduler's plugins report a missing object only in their messages.
+_MISSING_OBJECT: Final = re.compile(
+    r"(class|claim|volume)\b.*(does not exist|not found)|could not find", re.IGNORECASE
+)
 _QUOTED_NAME: Final = re.compile(r'"[^"]*"')
 _REQUIRED_NODE_NAME: Final = re.compile(r"(?:kubernetes\.io/hostname|metadata\.name)(?:=| in )")
 
@@ -95,7 +104,9 @@ def root_cause(cluster: Cluster, state: State, i: int) -> RootCause:
         return _rejected(cluster, i, rejection.message)
     active = {plugin.name for plugin, _ in cycle.active_filters}
     if names.DYNAMIC_RESOURCES in active and (request := unmatched_device_request(cluster, i)):
-        return RootCause("rejected", request)
+        return RootCause(
+            "rejected", request, remedy="correct the request, or check the driver's ResourceSlices"
+        )
     if exceeded := quota_causes(cluster, state, i):
         return RootCause("quota", f"over quota: {exceeded[0].what}")
     if rejection is not None:
@@ -129,24 +140,43 @@ def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
 def _held(cluster: Cluster, i: int) -> RootCause | None:
     """Return why the scheduler does not try a pod; None if it does."""
     info = cluster.pods[i]
-    if gates := info.pod.spec.scheduling_gates:
-        by_gate = "held by scheduling gate " + ", ".join(gate.name for gate in gates)
-        return RootCause("held", (info.pod.spec.queueing or UNQUEUED).held or by_gate)
+    if gates := [gate.name for gate in info.pod.spec.scheduling_gates]:
+        if reason := (info.pod.spec.queueing or UNQUEUED).held:
+            return RootCause("held", reason)
+        remedy = (
+            "" if gates[0].startswith("kubestow/") else "check the controller that set the gate, or remove it"
+        )
+        return RootCause("held", f"held by scheduling gate {', '.join(gates)}", remedy=remedy)
     if info.scheduler not in cluster.profiles:
-        return RootCause("held", f"no scheduler profile matches schedulerName {info.scheduler}")
+        remedy = "correct schedulerName, or pass --scheduler-profile if that scheduler runs"
+        return RootCause(
+            "held", f"no scheduler profile matches schedulerName {info.scheduler}", remedy=remedy
+        )
     group = group_of(cluster, i)
     if group is not None and not group.enqueued:
-        return RootCause("held", f"pod group {group.key} is not tried: {group.waiting_reason}", group.key)
+        text = f"pod group {group.key} is not tried: {group.waiting_reason}"
+        return RootCause("held", text, group.key, "create the group and all the members that it needs")
     return None
 
 
 def _rejected(cluster: Cluster, i: int, message: str) -> RootCause:
     """Describe a rejection before any node is tried, with the object that its message may omit."""
     if "ResourceClaim not created" in message and (template := missing_claim_template(cluster, i)):
-        return RootCause("rejected", f"ResourceClaimTemplate {template} does not exist", template)
+        return RootCause(
+            "rejected", f"ResourceClaimTemplate {template} does not exist", template, _CREATE_OBJECT
+        )
     if "unbound immediate" in message and (claims := unbound_claims(cluster, i)):
-        return RootCause("rejected", f"{message}: {claims[0]} ({claims[1]})", claims[0])
-    return RootCause("rejected", message, next(iter(_QUOTED_NAME.findall(message)), ""))
+        return _unbound("rejected", message, *claims)
+    remedy = _CREATE_OBJECT if _MISSING_OBJECT.search(message) else ""
+    return RootCause("rejected", message, next(iter(_QUOTED_NAME.findall(message)), ""), remedy)
+
+
+def _unbound(kind: CauseKind, message: str, claims: str, classes: str, lacks_class: bool) -> RootCause:
+    """Describe the PersistentVolumeClaims that get no volume."""
+    remedy = "check the claim's provisioner, or create a matching PersistentVolume"
+    return RootCause(
+        kind, f"{message}: {claims} ({classes})", claims, _CREATE_OBJECT if lacks_class else remedy
+    )
 
 
 def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bools) -> RootCause:
@@ -166,10 +196,11 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return RootCause("nodes", f"all {_eligible(cluster, i)} are cordoned")
     is_volume_filter = plugin.name in (names.VOLUME_ZONE, names.VOLUME_BINDING)
     if is_volume_filter and (locations := _empty_locations(cluster, i)):
+        remedy = "add a node there, or recreate the PersistentVolumeClaim, which loses its data"
         if _is_node(locations[0]):
             text = f"their local volumes are on nodes that do not exist: {locations[0]}"
-            return RootCause("nodes", text, locations[0])
-        return RootCause("nodes", f"their volumes are in {locations[0]}, which has no nodes")
+            return RootCause("nodes", text, locations[0], remedy)
+        return RootCause("nodes", f"their volumes are in {locations[0]}, which has no nodes", remedy=remedy)
     if plugin.name == names.TAINT_TOLERATION:
         taints = shortfalls[0].facts["taint"]
         return RootCause("nodes", f"taints such as {taints} exclude all {_eligible(cluster, i)}")
@@ -180,7 +211,7 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return RootCause("nodes", f"{scope} matches {_selector(cluster, i) or 'their node affinity'}")
     message = ", ".join(plugin.reasons(node_state, verdict))
     if is_volume_filter and (claims := unbound_claims(cluster, i)):
-        return RootCause("nodes", f"{message}: {claims[0]} ({claims[1]})", claims[0])
+        return _unbound("nodes", message, *claims)
     objects = ", ".join(item.what for item in shortfalls)
     return RootCause("nodes", f"{message}: {objects}" if objects else message, objects)
 
@@ -213,7 +244,8 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
         if not served
     ]
     if absent := [cluster.resources[r] for r, _ in checked if not cluster.allocatable[r, nodes].any()]:
-        return RootCause("size", f"none of the {eligible} offers {' or '.join(absent)}")
+        remedy = "check the resource's name and its device plugin, or add such a node"
+        return RootCause("size", f"none of the {eligible} offers {' or '.join(absent)}", remedy=remedy)
     oversized = [
         cluster.resources[r] for r, demand in checked if (cluster.allocatable[r, nodes] < demand).all()
     ]

@@ -368,6 +368,7 @@ class SuggestQuestion:
             answer = "suggestions"
         if needs_no_change:
             answer = "placed"
+        cause = cause_of(self.subject) if answer == "nothing" else None
         return Suggestions(
             subject=self.subject.name,
             priority=max(info.priority for info in self.subject.infos),
@@ -377,7 +378,8 @@ class SuggestQuestion:
             complete=needs_no_change or self.results.complete,
             suggestions=suggestions,
             blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
-            cause=cause.text if answer == "nothing" and (cause := cause_of(self.subject)) else "",
+            cause=cause.text if cause else "",
+            remedy=cause.remedy if cause else "",
             menu=len(self.menu.steps),
             trials=self.results.n_tried,
             rounds=self.trials.rounds,

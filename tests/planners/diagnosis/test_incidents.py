@@ -67,7 +67,7 @@ CAUSES = {
 def common_cause(snapshot, name):
     [cause] = ks.pending(snapshot, workers=1).summary.causes
     for answer in (ks.explain(snapshot, name), ks.why(snapshot, name, workers=1)):
-        assert answer.document["rootCause"] == {"kind": cause.kind, "text": cause.text}
+        assert answer.document["rootCause"].items() >= {"kind": cause.kind, "text": cause.text}.items()
         assert cause.text in " ".join(str(answer).split())
     return cause.text
 
