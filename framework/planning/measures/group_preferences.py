@@ -20,7 +20,7 @@ from ...plugins.node_resources_fit import resource_demand
 from ...rules.groups import groups
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...definitions.arrays import Bools, Ints
     from ...index.cluster import Cluster
@@ -82,12 +82,16 @@ def domain_nodes(cluster: Cluster, group: Group, node: int) -> Bools:
 
 def spare_places(cluster: Cluster, state: State, i: int) -> Ints:
     """Return how many more pods like pod i fit on each node; int64[N]."""
-    demand = resource_demand(cluster, i)
-    places = np.maximum(cluster.allowed_pods - state.pod_count, 0)
+    return fitting_copies(state, resource_demand(cluster, i)) * framework_for(cluster, i).static_mask(i)
+
+
+def fitting_copies(state: State, demand: Sequence[int] | None) -> Ints:
+    """Return how often a demand fits each node's free resources and pod slots; None is not checked."""
+    cluster = state.cluster
     if demand is None:
-        places = np.full(cluster.n_nodes, UNLIMITED_PODS, dtype=np.int64)
-    for r, request in enumerate(demand or ()):
+        return np.full(cluster.n_nodes, UNLIMITED_PODS, dtype=np.int64)
+    copies = np.maximum(cluster.allowed_pods - state.pod_count, 0)
+    for r, request in enumerate(demand):
         if request > 0:
-            free = np.maximum(cluster.allocatable[r] - state.requested[r], 0)
-            places = np.minimum(places, free // request).astype(np.int64)
-    return np.where(framework_for(cluster, i).static_mask(i), places, 0).astype(np.int64)
+            copies = np.minimum(copies, np.maximum(cluster.allocatable[r] - state.requested[r], 0) // request)
+    return np.asarray(copies, dtype=np.int64)

@@ -211,7 +211,10 @@ def _without(pods: Iterable[int], excluded: Iterable[int]) -> list[int]:
 
 
 def remove_pod(state: State, pod: int) -> list[PodStep]:
-    """Mark a pod as terminating and remove it; return the steps."""
-    state.mark_terminating(pod)
+    """Mark a pod as terminating, unless it is, and remove it; return the steps."""
+    steps: list[PodStep] = []
+    if not state.terminating[pod]:
+        state.mark_terminating(pod)
+        steps.append(Mark(pod))
     state.remove(pod)
-    return [Mark(pod), Leave(pod)]
+    return [*steps, Leave(pod)]

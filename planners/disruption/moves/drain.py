@@ -14,39 +14,32 @@ A `Change` is one step, such as a cordon, an eviction or a binding.
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from ....models.errors import is_interrupt
 from ....models.lifecycle.budget_status import with_disruptions_allowed
 from ....models.progress import ignore_progress
 from ....models.results.drain import (
     Drain,
-    DrainBaseline,
     DrainStats,
-    RefusedEviction,
-    StrandedPod,
-    UnmovedPod,
 )
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from . import in_name_order
+from ...interruption import Interruption
 from .assumptions import drain_assumptions
-from .drain_steps import check_drained, drain_errors, stages_of
-from .emptying import EmptyingResult, NodeEmptier
+from .drain_steps import check_drained, drain_error, stages_of
+from .emptying import NodeEmptier
+from .in_name_order import InNameOrder
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
-from .replay import replay_changes
+from .rounds import DrainSolver
 from .staying import staying_pods
 from .steps import steps_of
 from .task import DrainOptions, task_of
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Collection, Sequence
 
     from ....framework.state.moves import Change
-    from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....models.results.drain import Obstacle, Verdict
     from ....models.snapshot import Snapshot
@@ -55,8 +48,6 @@ if TYPE_CHECKING:
 
 __all__ = ["DrainOptions", "drain"]
 
-# The time limit, in seconds, of a search that starts after the deadline.
-_MIN_SECONDS: Final = 1e-6
 
 # The maximum number of movable pods for an exhaustive search over orders.
 _MAX_EXHAUSTIVE_PODS: Final = 12
@@ -102,14 +93,17 @@ def drain(
     start = monotonic()
     search = search or SolveOptions()
     task = task_of(snapshot, nodes, wanted, watch)
-    drain_search = _DrainSearch(snapshot, task, search, progress, watch, start)
-    baseline = in_name_order.InNameOrder(task)
+    solver = DrainSolver(search, Deadline(start + search.time_limit), progress)
     watch("draining in name order")
-    baseline_run = baseline.run()
-    interrupted = not _search_to_the_end(drain_search, baseline_run)
-    # The search may have widened the task by gang members on other nodes.
-    baseline_task = task
-    task = drain_search.task
+    baseline = InNameOrder(task)
+    baseline_result = baseline.run()
+    baseline_steps = baseline.changes if baseline_result.finished else None
+    drain_search = _DrainSearch(snapshot, task, solver, watch)
+    with Interruption() as interruption:
+        drain_search.decide(baseline_steps)
+    if interrupted := interruption.occurred:
+        drain_search.accept(baseline_steps, needs_replay=True)
+    task = drain_search.task  # the search may have added gang members on other nodes
     if drain_search.changes is not None:
         order = drain_search.changes
         _, check_interrupted = run_to_the_end(lambda: check_drained(task, order, watch))
@@ -120,12 +114,10 @@ def drain(
     once_open = None
     obstacles = drain_search.obstacles
     if not interrupted and obstacles and all(each.kind == "budget" for each in obstacles):
-        seconds_left = max(search.time_limit - (monotonic() - start), _MIN_SECONDS)
-        remaining_search = replace(search, time_limit=seconds_left)
         with_open_budgets = with_disruptions_allowed({each.budget for each in obstacles}, 1, snapshot)
-        once_open = _verdict_unless_interrupted(
-            partial(drain, with_open_budgets, nodes, wanted, remaining_search, progress, watch=watch)
-        )
+        with interruption:
+            opened = drain(with_open_budgets, nodes, wanted, solver.remaining_options, progress, watch=watch)
+            once_open = None if opened.stats.interrupted else opened.verdict
         interrupted = once_open is None
     moves = [move for stage in stages for batch in stage.batches for move in batch.moves]
     staying = tuple(staying_pods(task))
@@ -144,12 +136,7 @@ def drain(
         uncordoned=tuple(map(task.name, sorted(task.initially_cordoned)))
         if drain_search.changes is not None
         else (),
-        in_name_order=_baseline_document(
-            baseline_task,
-            baseline,
-            baseline_run,
-            [each for each in staying_pods(baseline_task) if each.blocks],
-        ),
+        in_name_order=baseline_result,
         assumptions=tuple(drain_assumptions(snapshot, task, possible=drain_search.changes is not None)),
         stats=DrainStats(
             wall_seconds=round(waited + monotonic() - start, 3),
@@ -157,29 +144,6 @@ def drain(
             interrupted=interrupted,
         ),
     )
-
-
-def _verdict_unless_interrupted(run_drain: Callable[[], Drain]) -> Verdict | None:
-    """Run a drain and return its verdict, or None if Ctrl-C ends it."""
-    try:
-        result = run_drain()
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        return None
-    return None if result.stats.interrupted else result.verdict
-
-
-def _search_to_the_end(drain_search: _DrainSearch, baseline_run: in_name_order.NameOrderResult) -> bool:
-    """Run the search; on Ctrl-C, fall back to the baseline's order if it is valid, and return False."""
-    try:
-        drain_search.decide(baseline_run)
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        drain_search.accept_baseline(baseline_run)
-        return False
-    return True
 
 
 class _DrainSearch:
@@ -194,20 +158,12 @@ class _DrainSearch:
     """
 
     def __init__(
-        self,
-        snapshot: Snapshot,
-        task: DrainTask,
-        search: SolveOptions,
-        progress: ProgressCallback | None,
-        watch: ProgressListener,
-        start: float,
+        self, snapshot: Snapshot, task: DrainTask, solver: DrainSolver, watch: ProgressListener
     ) -> None:
         self.task = task
         self._snapshot = snapshot
-        self._search = search
-        self._progress = progress
+        self._solver = solver
         self._watch = watch
-        self._deadline = Deadline(start + search.time_limit)
         self.changes: Sequence[Change] | None = None
         self.obstacles: tuple[Obstacle, ...] = ()
         self._has_reordered = False
@@ -220,9 +176,9 @@ class _DrainSearch:
         # A PDB that an operator manages (`each.operator`) may open by itself, so it proves nothing.
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
-    def decide(self, baseline_run: in_name_order.NameOrderResult) -> None:
+    def decide(self, baseline: Sequence[Change] | None) -> None:
         """Find an order or a proof."""
-        self._find_order_or_proof(baseline_run)
+        self._find_order_or_proof(baseline)
         if self.changes is None and not self.task.is_rolling:
             self._move_whole_gangs()
         if self.changes is not None:
@@ -231,22 +187,19 @@ class _DrainSearch:
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
 
     def _reorder(self) -> Sequence[Change] | None:
-        """Search for an order that keeps a ready replica of each workload in `replicas.kept`, or return None.
+        """Search for an order that keeps a ready replica of each workload in `replicas.protected`.
 
         `with_fewest_outages` sets that attribute before each call, and the move rules read it, so the same
         search finds another order. Only the first call may start after the deadline.
         """
         task = self.task
-        if self._has_reordered and self._deadline.expired:
+        if self._has_reordered and self._solver.deadline.expired:
             return None
         self._has_reordered = True
-        emptied = self._empty_nodes(task)
-        changes = None if emptied.remaining else emptied.changes
+        changes = NodeEmptier(task, self._solver, self._watch).run()
         if changes is None and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
             changes, _ = search_all_orders(task)
-        if changes is None or not self._respects_job_retries(changes):
-            return None
-        return (*task.terminating_pod_steps, *changes)
+        return self._completed(changes)
 
     def _move_whole_gangs(self) -> None:
         """Retry with the gang members on other nodes moving too: first one gang at a time, then all."""
@@ -260,110 +213,44 @@ class _DrainSearch:
         all_gangs = frozenset[str]().union(*gangs)
         attempts = dict.fromkeys((*gangs[:_MAX_SINGLE_GANGS], all_gangs))  # without duplicates
         for companions in attempts:
-            if self._deadline.expired:
+            if self._solver.deadline.expired:
                 return
             wider = task_of(
                 self._snapshot, list(map(task.name, task.nodes)), task.options, self._watch, companions
             )
             if not certain_obstacles(wider):
-                emptied = self._empty_nodes(wider)
-                if not emptied.remaining:
+                changes = NodeEmptier(wider, self._solver, self._watch).run()
+                if changes is not None:
                     self.task, self.obstacles = wider, ()
-                    self.changes = (*wider.terminating_pod_steps, *emptied.changes)
+                    self.accept(changes)
                     return
 
-    def _find_order_or_proof(self, baseline_run: in_name_order.NameOrderResult) -> None:
+    def _find_order_or_proof(self, baseline: Sequence[Change] | None) -> None:
         """Run phases 1 to 3 of the module docstring, and set `changes` or `obstacles` if they succeed."""
         task = self.task
         self.obstacles = certain_obstacles(task)
-        if self.obstacles:
+        if self.obstacles or self.accept(NodeEmptier(task, self._solver, self._watch).run()):
             return
-        emptied = self._empty_nodes(task)
-        if not emptied.remaining and self._respects_job_retries(emptied.changes):
-            self.changes = (*task.terminating_pod_steps, *emptied.changes)
-        elif not self.accept_baseline(baseline_run):
-            self.obstacles = searched_obstacles(task, self._max_placeable)
+        if not self.accept(baseline, needs_replay=True):
+            self.obstacles = searched_obstacles(task, self._solver)
             if not self.obstacles and len(task.pods) <= _MAX_EXHAUSTIVE_PODS:
                 order, self.obstacles = search_all_orders(task)
-                if order is not None and self._respects_job_retries(order):
-                    self.changes = (*task.terminating_pod_steps, *order)
+                self.accept(order)
 
-    def accept_baseline(self, baseline_run: in_name_order.NameOrderResult) -> bool:
-        """Take the drain in name order as the answer if it is valid; return whether it is."""
-        if baseline_run.finished and self._is_valid(baseline_run.changes):
-            self.changes = (*self.task.terminating_pod_steps, *baseline_run.changes)
+    def accept(self, changes: Sequence[Change] | None, *, needs_replay: bool = False) -> bool:
+        """Take some steps as the answer if they are the first valid ones; return whether there is one."""
+        if self.changes is None and not self.obstacles:
+            self.changes = self._completed(changes, needs_replay=needs_replay)
         return self.changes is not None
 
-    def _empty_nodes(self, task: DrainTask) -> EmptyingResult:
-        """Look for an order greedily, and with the solver's placement if that fails."""
-        return NodeEmptier(task, partial(self._solve_for_targets, task), self._deadline, self._watch).run()
-
-    def _respects_job_retries(self, changes: Sequence[Change]) -> bool:
-        """Whether an order that a search found keeps every Job within its retry limit.
-
-        A rolling drain can evict a Job's pod twice. The searches do not count that, so it takes a replay.
-        """
-        may_evict_job_twice = self.task.is_rolling and self.task.move_cluster.rules.allowances.jobs
-        return not may_evict_job_twice or self._is_valid(changes)
-
-    def _is_valid(self, changes: Sequence[Change]) -> bool:
-        """Whether some steps are a drain in the sense of docs/model.md."""
+    def _completed(
+        self, changes: Sequence[Change] | None, *, needs_replay: bool = False
+    ) -> Sequence[Change] | None:
+        """Return some steps after those of the input's terminating pods; None if they are no valid drain."""
+        if changes is None:
+            return None
         task = self.task
-        error = replay_changes(
-            task.move_cluster, (*task.terminating_pod_steps, *changes), task.initially_cordoned
-        ).fault
-        return not error and not any(drain_errors(task, changes))
-
-    def _remaining_options(self) -> SolveOptions | None:
-        """Return the options with the remaining time; None if no time is left."""
-        seconds_left = self._deadline.remaining
-        return replace(self._search, time_limit=seconds_left) if seconds_left > 0 else None
-
-    def _solve_for_targets(
-        self, task: DrainTask, state: State, pods: Collection[int], closed: Collection[int]
-    ) -> dict[int, int]:
-        """Return the solver's target node for each pod that it can place outside the `closed` nodes."""
-        from .rounds import find_targets
-
-        search = self._remaining_options()
-        if search is None:
-            return {}
-        return find_targets(task.move_cluster, state, pods, closed, search, self._progress)
-
-    def _max_placeable(self, state: State, pods: Collection[int], closed: Collection[int]) -> int:
-        """Return an upper bound on how many of the pods fit outside the `closed` nodes."""
-        from .rounds import max_placeable
-
-        search = self._remaining_options()
-        if search is None:
-            return len(pods)
-        # If several nodes roll together, the pods of the other ones may be evicted before these are placed.
-        others_stay = not self.task.is_rolling or self.task.nodes_at_a_time == 1
-        return max_placeable(
-            self.task.move_cluster, state, pods, closed, search, self._progress, others_stay=others_stay
-        )
-
-
-def _baseline_document(
-    task: DrainTask,
-    baseline: in_name_order.InNameOrder,
-    run: in_name_order.NameOrderResult,
-    blocking: Sequence[UnmovedPod],
-) -> DrainBaseline:
-    """Describe the outcome of the baseline, which drains the nodes in name order."""
-    blocked_nodes = {each.node for each in blocking}
-    keys = [info.key for info in task.move_cluster.cluster.pods]
-    return DrainBaseline(
-        finished=run.finished and not blocking,
-        emptied=tuple(name for name in map(task.name, run.emptied) if name not in blocked_nodes),
-        moves=run.moves,
-        stranded=tuple(
-            StrandedPod(pod=keys[i], node=task.name(n), message=baseline.message(i))
-            for i, n in run.stranded.items()
-        ),
-        refused=tuple(
-            RefusedEviction(pod=keys[i], node=task.name(n), budget=budget)
-            for i, (n, budget) in run.refused.items()
-        ),
-        blocked=len(blocking),
-    )
+        changes = (*task.terminating_pod_steps, *changes)
+        # A rolling drain can evict a Job's pod twice, which the searches do not count.
+        needs_replay |= task.is_rolling and bool(task.move_cluster.rules.allowances.jobs)
+        return None if needs_replay and drain_error(task, changes) else changes

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from ....framework.state.moves import Bind, Cordon, Leave, Uncordon
 from ....models.moves import Batch, Move
+from ....models.progress import ignore_progress
 from ....models.results.drain import Stage
 from ....solver.plans.replay import ReplayFailure
 from .replay import replay_changes
@@ -31,10 +32,14 @@ def check_drained(task: DrainTask, changes: Sequence[Change], watch: ProgressLis
     ReplayFailure
         Naming the first invalid step or node.
     """
-    run = replay_changes(task.move_cluster, changes, task.initially_cordoned, watch)
-    error = run.fault or next(drain_errors(task, changes), "")
-    if error:
+    if error := drain_error(task, changes, watch):
         raise ReplayFailure(f"the drain fails its replay: {error}")
+
+
+def drain_error(task: DrainTask, changes: Sequence[Change], watch: ProgressListener = ignore_progress) -> str:
+    """Return why the steps are not a valid drain; empty if they are."""
+    run = replay_changes(task.move_cluster, changes, task.initially_cordoned, watch)
+    return run.fault or next(drain_errors(task, changes), "")
 
 
 def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:

@@ -14,30 +14,31 @@ of nodes that are emptied together, with the steps that cordon, empty and uncord
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 import numpy as np
 
 from ....framework.planning.moves.batches import BatchMover, remove_pod
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
-from .obstacles import capacity_shortage, slot_shortage
+from ....solver.plans.apply import apply_moves
+from .obstacles import find_shortage
 from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
 from .sequence import sequence
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change
-    from ....framework.state.state import State
     from ....models.progress import ProgressListener
-    from ....solver.deadline import Deadline
+    from .rounds import DrainSolver
     from .task import DrainTask
 
-    Placing = Callable[[State, Collection[int], Collection[int]], dict[int, int]]
-    """The targets of pods in a state, given the cordoned nodes; pods without one are omitted."""
+    Method = Callable[[list[int], Bools], Sequence[Change] | None]
+    """Moves all of some pods to the uncordoned nodes and returns the steps, or changes nothing."""
+
 
 # A rolling drain tries every method on at most this many of the least loaded nodes, before the others.
 _MAX_CANDIDATES: Final = 16
@@ -45,46 +46,16 @@ _MAX_CANDIDATES: Final = 16
 _MAX_SOLVER_ATTEMPTS: Final = 4
 
 
-@dataclass(frozen=True)
-class EmptyingResult:
-    """The result of emptying nodes.
-
-    Attributes
-    ----------
-    changes : tuple
-        The steps found, even after a failure.
-    remaining : tuple of int
-        Nodes that could not be emptied; empty on success.
-    """
-
-    changes: tuple[Change, ...]
-    remaining: tuple[int, ...]
-
-
 class NodeEmptier:
-    """Empties the nodes of a drain.
+    """Empties the nodes of a drain. The solver chooses the targets if greedy placement fails."""
 
-    Parameters
-    ----------
-    task : DrainTask
-    placing : callable
-        Computes target nodes with the solver; used if greedy placement fails.
-    deadline : Deadline
-        The time after which `placing` is no longer called.
-    watch : ProgressListener
-    """
-
-    def __init__(
-        self, task: DrainTask, placing: Placing, deadline: Deadline, watch: ProgressListener
-    ) -> None:
+    def __init__(self, task: DrainTask, solver: DrainSolver, watch: ProgressListener) -> None:
         move_cluster = task.move_cluster
         self._task = task
         self._move_cluster = move_cluster
         self._state = task.start()
         self._nodes = task.nodes
-        self._initially_cordoned = task.initially_cordoned
-        self._solve_for_targets = placing
-        self._deadline = deadline
+        self._solver = solver
         self._watch = watch
         # These two shrink after a failure, and grow after a success.
         self._n_candidates = _MAX_CANDIDATES  # how many nodes are tried first
@@ -97,32 +68,23 @@ class NodeEmptier:
             preferring_nodes(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
         ]
 
-    def run(self) -> EmptyingResult:
-        """Empty the nodes."""
+    def run(self) -> Sequence[Change] | None:
+        """Return the steps that empty all nodes, or None."""
         if not self._task.is_rolling:
-            steps = self._empty_greedily(self._nodes, thoroughly=True)
-            steps = self._empty_with_solver(self._nodes) if steps is None else steps
-            if steps is None:
-                return EmptyingResult(changes=(), remaining=self._nodes)
-            return EmptyingResult(changes=steps, remaining=())
+            stages = (
+                self._stage(self._nodes, method) for method in (self._move_thoroughly, self._move_by_solver)
+            )
+            return next((steps for steps in stages if steps is not None), None)
         changes: list[Change] = []
-        names = self._move_cluster.cluster.node_names
-        todo = sorted(self._nodes, key=lambda n: (len(self._pods_on(n)), names[n]))
+        todo = sorted(self._nodes, key=lambda n: (len(self._pods_on(n)), self._task.name(n)))
         while todo:
             self._watch("draining: nodes", len(self._nodes) - len(todo), len(self._nodes))
-            stage = self._next_stage(sorted(todo, key=self._failures.__getitem__))
-            if stage is None:
-                break
-            group, steps = stage
+            steps = self._next_stage(sorted(todo, key=self._failures.__getitem__))
+            if steps is None:
+                return None
             changes += steps
-            self._uncordoned[list(group)] = True
-            self._needs_no_drain[list(group)] = True
-            emptied = frozenset(group)
-            todo = [n for n in todo if n not in emptied]
-        return EmptyingResult(tuple(changes), tuple(todo))
-
-    def _cordons(self, nodes: Sequence[int]) -> Iterator[Change]:
-        return (Cordon(n) for n in nodes if n not in self._initially_cordoned)
+            todo = [n for n in todo if not self._needs_no_drain[n]]
+        return changes
 
     def _pods_on(self, node: int) -> list[int]:
         return self._task.movable_on(self._state, node)
@@ -133,8 +95,8 @@ class NodeEmptier:
         evicted_with = partial(self._move_cluster.rules.allowances.evicted_with, self._state)
         return list(dict.fromkeys(i for n in nodes for pod in self._pods_on(n) for i in evicted_with(pod)))
 
-    def _next_stage(self, todo: Sequence[int]) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
-        """Empty some nodes of `todo`; return those nodes and the steps, or None if no node can be emptied.
+    def _next_stage(self, todo: Sequence[int]) -> list[Change] | None:
+        """Empty some nodes of `todo`; return the steps, or None if no node can be emptied.
 
         The methods are tried from cheap to expensive: greedy placement for groups of nodes, thorough greedy
         placement for single nodes, the solver, and leaving pods pending. All four are tried on the first few
@@ -142,45 +104,23 @@ class NodeEmptier:
         """
         n_first = max(self._n_candidates, self._group_size)
         for nodes in (todo[:n_first], todo[n_first:]):
-            candidates = [n for n in nodes if self._may_have_capacity((n,))]
-            stage = self._empty_first_group(self._groups(candidates), thoroughly=False)
-            if stage is None:
-                stage = self._empty_first_group(((node,) for node in candidates), thoroughly=True)
-            if stage is not None:
-                emptied, _ = stage
-                self._adapt_to_success(len(emptied))
-                return stage
-            self._adapt_to_failure()
-            for node in candidates[:_MAX_SOLVER_ATTEMPTS]:
-                steps = self._empty_with_solver((node,))
-                if steps is not None:
-                    return (node,), (*steps, Uncordon(node))
-            for node in nodes:
-                steps = self._empty_leaving_pods_pending(node)
-                if steps is not None:
-                    return (node,), steps
-        return None
-
-    def _adapt_to_success(self, n_emptied: int) -> None:
-        """Try twice as many nodes in the next stage, since greedy placement works."""
-        self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
-        self._group_size = min(2 * n_emptied, self._task.nodes_at_a_time or 1)
-
-    def _adapt_to_failure(self) -> None:
-        """Spend less on greedy placement in the next stage: half as many nodes, and one at a time."""
-        self._n_candidates = max(self._n_candidates // 2, 1)
-        self._group_size = 1
-
-    def _empty_first_group(
-        self, groups: Iterable[tuple[int, ...]], *, thoroughly: bool
-    ) -> tuple[tuple[int, ...], tuple[Change, ...]] | None:
-        """Empty the first group of nodes for which greedy placement succeeds; None if all fail."""
-        for group in groups:
-            steps = self._empty_greedily(group, thoroughly=thoroughly)
-            if steps is not None:
-                return group, (*steps, *(Uncordon(n) for n in group))
-            if len(group) == 1:
-                self._failures[group[0]] += 1
+            candidates = [n for n in nodes if self._may_have_capacity(n)]
+            attempts = [(group, self._move_quickly) for group in self._groups(candidates)]
+            attempts += [((node,), self._move_thoroughly) for node in candidates]
+            for group, method in attempts:
+                if steps := self._stage(group, method):
+                    self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
+                    self._group_size = min(2 * len(group), self._task.nodes_at_a_time or 1)
+                    return steps
+                if len(group) == 1:
+                    self._failures[group[0]] += 1
+            self._n_candidates = max(self._n_candidates // 2, 1)
+            self._group_size = 1
+            attempts = [((node,), self._move_by_solver) for node in candidates[:_MAX_SOLVER_ATTEMPTS]]
+            attempts += [((node,), partial(self._move_or_wait, node)) for node in nodes]
+            for group, method in attempts:
+                if steps := self._stage(group, method):
+                    return steps
         return None
 
     def _groups(self, candidates: Sequence[int]) -> Iterator[tuple[int, ...]]:
@@ -191,91 +131,75 @@ class NodeEmptier:
             size //= 2
         yield from ((node,) for node in candidates)
 
-    def _may_have_capacity(self, nodes: tuple[int, ...]) -> bool:
-        """Whether total capacity allows all pods of some nodes to be placed elsewhere."""
-        pods = [i for n in nodes for i in self._pods_on(n)]
-        receiving_nodes = self._uncordoned.copy()
-        receiving_nodes[list(nodes)] = False
-        shortage = slot_shortage(self._move_cluster, self._state, pods, len(pods), receiving_nodes)
-        return (
-            shortage is None
-            and capacity_shortage(self._move_cluster, self._state, pods, receiving_nodes) is None
-        )
+    def _may_have_capacity(self, node: int) -> bool:
+        """Whether total capacity allows all pods of a node to be placed elsewhere."""
+        pods, receiving = self._pods_on(node), self._uncordoned.copy()
+        receiving[node] = False
+        return find_shortage(self._move_cluster, self._state, pods, len(pods), receiving) is None
 
-    def _empty_greedily(self, nodes: tuple[int, ...], *, thoroughly: bool) -> tuple[Change, ...] | None:
-        """Move all pods of some nodes greedily; None if that does not move them all.
+    def _stage(self, nodes: tuple[int, ...], method: Method) -> list[Change] | None:
+        """Cordon some nodes, empty them by a method, and uncordon them if the drain is rolling."""
+        uncordoned = self._uncordoned.copy()
+        uncordoned[list(nodes)] = False
+        moves = method(largest_first(self._move_cluster.cluster, self._pods_to_move(nodes)), uncordoned)
+        if moves is None:
+            return None
+        steps = [*(Cordon(n) for n in nodes if self._uncordoned[n]), *moves]
+        if self._task.is_rolling:
+            steps += [Uncordon(n) for n in nodes if not uncordoned[n]]
+            self._uncordoned[list(nodes)] = True
+            self._needs_no_drain[list(nodes)] = True
+        return steps
 
-        Parameters
-        ----------
-        thoroughly : bool
-            Whether to try best fit after kube-scheduler's scores, and to retry pods that found no node.
-        """
-        pods = self._pods_to_move(nodes)
-        was_uncordoned = self._uncordoned[list(nodes)].copy()
-        self._uncordoned[list(nodes)] = False
-        for choose in self._node_choosers if thoroughly else self._node_choosers[:1]:
-            batches = BatchMover(self._move_cluster.rules, self._state, choose, self._uncordoned)
-            order = largest_first(self._move_cluster.cluster, pods)
-            if thoroughly:
-                unmoved = batches.run(order, stop_if_stuck=True)
-                moved_all = not unmoved
-            else:
-                moved_all = batches.run_without_retries(order)
-            if moved_all:
-                self._state = batches.state
-                return (*self._cordons(nodes), *batches.changes)
-            self._state = batches.undo()
-        self._uncordoned[list(nodes)] = was_uncordoned
+    def _keep_or_undo(self, mover: BatchMover, *, moved_all: bool) -> Sequence[Change] | None:
+        self._state = mover.state if moved_all else mover.undo()
+        return mover.changes if moved_all else None
+
+    def _move_quickly(self, pods: list[int], uncordoned: Bools) -> Sequence[Change] | None:
+        """Move pods by kube-scheduler's scores, and give up at the first that finds no node."""
+        mover = BatchMover(self._move_cluster.rules, self._state, self._node_choosers[0], uncordoned)
+        return self._keep_or_undo(mover, moved_all=mover.run_without_retries(pods))
+
+    def _move_thoroughly(self, pods: list[int], uncordoned: Bools) -> Sequence[Change] | None:
+        """Move pods by scores or else by best fit, and retry those that find no node."""
+        for choose in self._node_choosers:
+            mover = BatchMover(self._move_cluster.rules, self._state, choose, uncordoned)
+            steps = self._keep_or_undo(mover, moved_all=not mover.run(pods, stop_if_stuck=True))
+            if steps is not None:
+                return steps
         return None
 
-    def _empty_with_solver(self, nodes: tuple[int, ...]) -> tuple[Change, ...] | None:
-        """Move all pods of some nodes to the targets that the solver chooses; None if that fails."""
-        pods = self._pods_to_move(nodes)
-        if self._deadline.expired:
+    def _move_by_solver(self, pods: list[int], uncordoned: Bools) -> Sequence[Change] | None:
+        """Move pods to the targets that the solver chooses."""
+        if self._solver.deadline.expired:
             return None
-        closed = {*nodes, *np.flatnonzero(~self._uncordoned).tolist()}
-        targets = self._solve_for_targets(self._state, pods, closed)
+        closed = np.flatnonzero(~uncordoned).tolist()
+        targets = self._solver.find_targets(self._task, self._state, pods, closed)
         if len(targets) < len(pods):
             return None
-        ordered = sequence(self._move_cluster, self._state, targets, closed=closed)
-        if ordered.changes is None:
-            return None
-        self._state = ordered.state
-        self._uncordoned[list(nodes)] = False
-        return (*self._cordons(nodes), *ordered.changes)
+        moves = sequence(self._move_cluster, self._state, targets, closed=closed).moves
+        apply_moves(self._move_cluster.cluster, self._state, moves)
+        return cast("Sequence[Change]", moves) or None  # moves never deallocate a claim
 
-    def _empty_leaving_pods_pending(self, node: int) -> tuple[Change, ...] | None:
-        """Empty a node, leaving pods that fit nowhere else pending until it is uncordoned.
+    def _move_or_wait(self, node: int, pods: list[int], uncordoned: Bools) -> Sequence[Change] | None:
+        """Empty a node and uncordon it, also in the mask. Pods that fit nowhere else wait for that.
 
-        Return None if their budgets forbid that, one of them must migrate live, or one does not fit even
-        then.
+        Return None if their budgets forbid it, one of them must migrate live, or one does not fit even then.
         """
-        pods = self._pods_to_move((node,))
-        before = self._state.copy()
-        was_uncordoned = bool(self._uncordoned[node])
-        self._uncordoned[node] = False
-        highest_score, best_fit = self._node_choosers
-        batches = BatchMover(self._move_cluster.rules, self._state, best_fit, self._uncordoned)
         rules = self._move_cluster.rules
-        order = largest_first(self._move_cluster.cluster, pods)
+        highest_score, best_fit = self._node_choosers
+        mover = BatchMover(rules, self._state.copy(), best_fit, uncordoned)
         # Virtual machines that migrate live cannot stay pending, so they get the free capacity first.
-        unplaced = batches.run(sorted(order, key=lambda i: i not in rules.migrating))
-        state = batches.state
-        steps = [*self._cordons((node,)), *batches.changes]
-        can_stay_pending = rules.migrating.isdisjoint(unplaced)
+        unplaced = mover.run(sorted(pods, key=lambda i: i not in rules.migrating))
         # Only `unplaced` is removed below, so it must also be all that those evictions restart.
-        can_evict_exactly_these = rules.allowances.evictable_together(state, unplaced) == unplaced
-        if can_stay_pending and can_evict_exactly_these:
-            for pod in unplaced:
-                steps += remove_pod(state, pod)
-            self._uncordoned[node] = True
-            steps.append(Uncordon(node))
-            # -1: no node to avoid.
-            pending = dict.fromkeys(map(self._move_cluster.replacement_of, unplaced), -1)
-            binds = place_replacements(rules, state, pending, highest_score, self._uncordoned)
-            if len(binds) == len(unplaced):
-                self._state = state
-                return (*steps, *binds)
-        self._state = before
-        self._uncordoned[node] = was_uncordoned
-        return None
+        evictable = rules.allowances.evictable_together(mover.state, unplaced)
+        if evictable != unplaced or not rules.migrating.isdisjoint(unplaced):
+            return None
+        evictions = [step for pod in unplaced for step in remove_pod(mover.state, pod)]
+        uncordoned[node] = True
+        pending = dict.fromkeys(map(rules.replacement_of, unplaced), -1)  # -1: no node to avoid
+        binds = place_replacements(rules, mover.state, pending, highest_score, uncordoned)
+        if len(binds) < len(unplaced):
+            return None
+        self._state = mover.state
+        return (*mover.changes, *evictions, Uncordon(node), *binds)

@@ -6,16 +6,19 @@ The search finds a valid order, proves that there is none, or reaches its limit.
 
 from __future__ import annotations
 
+from collections import Counter
 from itertools import product
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final, cast
 
-from ....framework.state.moves import Cordon, Uncordon
-from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
-from .sequence import Position, next_steps
+from ....framework.planning.order_space import Position
+from ....framework.state.moves import Cordon, Move, Uncordon
+from ....solver.ordering.depth_first import DfsResult, depth_first
+from .sequence import Targets
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
+    from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Change
     from .task import DrainTask
 
@@ -23,63 +26,49 @@ if TYPE_CHECKING:
 EFFORT: Final = 3_000
 
 
-class _Drain(NamedTuple):
-    """A position, with the nodes whose drain has not begun and the cordoned nodes that are being drained."""
-
-    position: Position
-    todo: frozenset[int]
-    draining: frozenset[int]
-
-
 class EveryOrder:
-    """The search space of a drain, in the form that `depth_first` expects."""
+    """Adds cordons to the steps of `Targets`. A node is `todo` until its drain begins, and then `started`."""
 
     def __init__(self, task: DrainTask, effort: int = EFFORT) -> None:
         self._task = task
         self._effort = effort
+        rules = task.move_cluster.rules
+        classes = {pod: pod for pod in (*task.pods, *rules.replacements)}
+        self._moves = Targets(rules, self._uncordoned, victims=classes, class_of=classes, places=Counter())
 
     def run(self) -> DfsResult[Change]:
         """Search from the input state."""
-        nodes = frozenset(self._task.nodes)
-        # A drain that is not rolling cordons all its nodes before the search begins.
-        draining = frozenset[int]() if self._task.is_rolling else nodes
-        start = _Drain(Position(self._task.start()), nodes - draining, draining)
-        result = depth_first(self, start, self._effort)
-        if result.verdict is not Verdict.FOUND:
-            return result
-        cordons = map(Cordon, sorted(draining - self._task.initially_cordoned))
-        return DfsResult(result.verdict, (*cordons, *result.moves))
+        start = Position(self._task.start(), (), (), Counter(), todo=frozenset(self._task.nodes))
+        # Moves never deallocate a claim.
+        return cast("DfsResult[Change]", depth_first(self, start, self._effort))
 
-    def is_goal(self, drain: _Drain) -> bool:
+    def _uncordoned(self, position: Position) -> Bools:
+        task = self._task
+        return task.move_cluster.nodes_except(position.started | (position.todo & task.initially_cordoned))
+
+    def is_goal(self, position: Position) -> bool:
         """Whether every node is drained, and in a rolling drain uncordoned again."""
-        (state, unbound, below_quorum), todo, draining = drain
-        if unbound or below_quorum or todo or (self._task.is_rolling and draining):
-            return False
-        return not any(self._task.movable_on(state, n) for n in draining)
+        has_nodes_left = position.todo or (self._task.is_rolling and position.started)
+        return not has_nodes_left and self._moves.is_goal(position)
 
-    def key(self, drain: _Drain) -> Hashable:
-        """Identify a position."""
-        (state, _, below_quorum), todo, draining = drain
-        return state.node_of.tobytes(), state.bindings(), below_quorum, todo, draining
+    def key(self, position: Position) -> Hashable:
+        """Identify a position, including the targets chosen so far."""
+        return position.state.node_of.tobytes(), self._moves.key(position._replace(victims=()))
 
-    def successors(self, drain: _Drain) -> Iterator[tuple[Sequence[Change], _Drain]]:
+    def successors(self, position: Position) -> Iterator[tuple[Sequence[Change | Move], Position]]:
         """Try to bind, uncordon, evict and cordon, in that order."""
-        task, rules = self._task, self._task.move_cluster.rules
-        position, todo, draining = drain
-        uncordoned = task.move_cluster.nodes_except(draining | (todo & task.initially_cordoned))
-        bindings = product(sorted(position.unbound), uncordoned.nonzero()[0].tolist())
-        for steps, after in next_steps(rules, position, bindings=bindings, uncordoned=uncordoned):
-            yield steps, _Drain(after, todo, draining)
+        task, state, todo, started = self._task, position.state, position.todo, position.started
+        for pod, node in product(sorted(position.unbound), self._uncordoned(position).nonzero()[0].tolist()):
+            yield from self._moves.binding(position, pod, node)
         if position.below_quorum:  # while a gang is only partly bound, bindings are the only valid steps
             return
-        node_of = {pod: n for n in sorted(draining) for pod in task.movable_on(position.state, n)}
         # A virtual machine that migrates live cannot wait for a node, so none is uncordoned meanwhile.
-        if task.is_rolling and rules.migrating.isdisjoint(position.unbound):
-            for node in sorted(draining.difference(node_of.values())):
-                yield [Uncordon(node)], _Drain(position, todo, draining - {node})
-        for steps, after in next_steps(rules, position, evictions=node_of):
-            yield steps, _Drain(after, todo, draining)
-        if len(draining) < (task.nodes_at_a_time or 0):  # only a rolling drain has nodes left to start
-            for node in sorted(todo):
-                cordon = [] if node in task.initially_cordoned else [Cordon(node)]
-                yield cordon, _Drain(position, todo - {node}, draining | {node})
+        if task.is_rolling and self._moves.rules.migrating.isdisjoint(position.unbound):
+            for node in sorted(started.difference(state.node_of[list(position.victims)].tolist())):
+                yield [Uncordon(node)], position._replace(started=started - {node})
+        yield from self._moves.evictions(position)
+        if len(started) < (task.nodes_at_a_time or 1):
+            for nodes in [frozenset([n]) for n in sorted(todo)] if task.is_rolling else [todo]:
+                victims = tuple(i for n in sorted(started | nodes) for i in task.movable_on(state, n))
+                cordons = [Cordon(n) for n in sorted(nodes - task.initially_cordoned)]
+                yield cordons, position._replace(victims=victims, todo=todo - nodes, started=started | nodes)

@@ -10,15 +10,17 @@ Source: kubectl drain.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from ....framework.cycle.cycle import find_node
 from ....framework.cycle.runtime import framework_for
 from ....framework.planning.moves.batches import remove_pod
 from ....framework.planning.moves.placement import place_replacements
-from ....framework.state.moves import Cordon, Uncordon
+from ....framework.state.moves import Bind, Cordon, Uncordon
+from ....models.results.drain import DrainBaseline, RefusedEviction, StrandedPod
 from .placing import by_scores, preferring_nodes
+from .staying import staying_pods
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -27,34 +29,8 @@ if TYPE_CHECKING:
     from .task import DrainTask
 
 
-@dataclass
-class NameOrderResult:
-    """The result of the drain in name order.
-
-    Attributes
-    ----------
-    changes : list
-        The steps as they happened; they form a valid plan if `finished`.
-    emptied : list of int
-        The nodes that were emptied of movable pods, including those that were uncordoned again.
-    moves : int
-        The number of bindings of replacements.
-    stranded : dict
-        Maps each evicted pod whose replacement is still pending to the node that it left.
-    refused : dict
-        Maps each pod that could not be evicted to its node and the budget that prevents the eviction.
-    """
-
-    changes: list[Change] = field(default_factory=list)
-    emptied: list[int] = field(default_factory=list)
-    moves: int = 0
-    stranded: dict[int, int] = field(default_factory=dict)
-    refused: dict[int, tuple[int, str]] = field(default_factory=dict)
-    finished: bool = False
-
-
 class InNameOrder:
-    """Simulates the drain in name order."""
+    """Simulates the drain in name order, and records its steps in `changes`."""
 
     def __init__(self, task: DrainTask) -> None:
         self._move_cluster = task.move_cluster
@@ -66,11 +42,13 @@ class InNameOrder:
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.move_cluster.rules
-        self._result = NameOrderResult()
+        self.changes: list[Change] = []
 
-    def run(self) -> NameOrderResult:
+    def run(self) -> DrainBaseline:
         """Drain, and return the result."""
-        result, nodes, is_rolling = self._result, self._task.nodes, self._task.is_rolling
+        emptied: list[int] = []
+        remaining: list[int] = []
+        nodes, is_rolling = self._task.nodes, self._task.is_rolling
         if not is_rolling:
             self._cordon(nodes)
         size = self._task.nodes_at_a_time or 1
@@ -84,17 +62,14 @@ class InNameOrder:
             # A live migration that found no target still occupies its source node.
             hosts = {node for pod, node in self._in_transit.values() if pod in self._rules.migrating}
             if remaining or hosts:
-                self._refuse(remaining)
-                result.emptied += [n for n in group if not self._pods_on(n) and n not in hosts]
+                emptied += [n for n in group if not self._pods_on(n) and n not in hosts]
                 break
-            result.emptied += group
+            emptied += group
             if is_rolling:
                 self._uncordoned[list(group)] = True
-                result.changes += [Uncordon(n) for n in group]
+                self.changes += [Uncordon(n) for n in group]
                 self._schedule()
-        result.stranded = dict(self._in_transit.values())
-        result.finished = not result.refused and not result.stranded
-        return result
+        return self._document(emptied, remaining)
 
     def message(self, old: int) -> str:
         """Return kube-scheduler's message for a stranded pod's replacement at the end."""
@@ -109,7 +84,7 @@ class InNameOrder:
         )
 
     def _cordon(self, nodes: Sequence[int]) -> None:
-        self._result.changes += [Cordon(n) for n in nodes if self._uncordoned[n]]
+        self.changes += [Cordon(n) for n in nodes if self._uncordoned[n]]
         self._uncordoned[list(nodes)] = False
 
     def _pods_on(self, node: int) -> list[int]:
@@ -123,7 +98,7 @@ class InNameOrder:
             for pod in self._pods_on(node):
                 if self._rules.allowances.refusing_budget(self._state, pod) is None:
                     self._in_transit[self._move_cluster.replacement_of(pod)] = pod, node
-                    self._result.changes += remove_pod(self._state, pod)
+                    self.changes += remove_pod(self._state, pod)
                     any_evicted = True
         return any_evicted
 
@@ -133,13 +108,27 @@ class InNameOrder:
         queue = sorted(self._in_transit, key=lambda i: (-pods[i].priority, i))
         pending = dict.fromkeys(queue, -1)  # -1: no node to avoid
         binds = place_replacements(self._rules, self._state, pending, self._choose, self._uncordoned)
-        self._result.changes += binds
-        self._result.moves += len(binds)
+        self.changes += binds
         for bind in binds:
             del self._in_transit[bind.pod]
         return bool(binds)
 
-    def _refuse(self, pods: Sequence[int]) -> None:
-        for pod in pods:
-            if budget := self._rules.allowances.refusing_budget(self._state, pod):
-                self._result.refused[pod] = int(self._state.node_of[pod]), budget.key
+    def _document(self, emptied: Sequence[int], remaining: Sequence[int]) -> DrainBaseline:
+        """Describe the outcome, given the nodes without movable pods and the pods that were not evicted."""
+        pods, name = self._move_cluster.cluster.pods, self._task.name
+        blocked = Counter(each.node for each in staying_pods(self._task) if each.blocks)
+        return DrainBaseline(
+            finished=not (remaining or self._in_transit or blocked),
+            emptied=tuple(node for node in map(name, emptied) if node not in blocked),
+            moves=sum(isinstance(change, Bind) for change in self.changes),
+            stranded=tuple(
+                StrandedPod(pod=pods[i].key, node=name(n), message=self.message(i))
+                for i, n in self._in_transit.values()
+            ),
+            refused=tuple(
+                RefusedEviction(pod=pods[i].key, node=name(int(self._state.node_of[i])), budget=budget.key)
+                for i in remaining
+                if (budget := self._rules.allowances.refusing_budget(self._state, i))
+            ),
+            blocked=blocked.total(),
+        )

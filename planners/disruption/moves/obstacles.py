@@ -17,6 +17,7 @@ import numpy as np
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.dra.extended import mapped_resources
+from ....framework.planning.measures.group_preferences import fitting_copies
 from ....framework.plugins.node_resources_fit import resource_demand
 from ....framework.rules.eviction_budgets import never_evictable
 from ....models.kubernetes.budgets import fill_status, is_healthy
@@ -116,50 +117,35 @@ def _is_replacement(move_cluster: MoveCluster, key: str) -> bool:
     return move_cluster.cluster.pod_index.get(key) in move_cluster.original_by_replacement
 
 
-def slot_shortage(
-    move_cluster: MoveCluster, state: State, pods: Sequence[int], number: int, uncordoned: Bools
-) -> Shortage | None:
-    """Return a shortage if fewer than `number` of the pods fit; else None.
+def find_shortage(
+    move_cluster: MoveCluster, state: State, pods: list[int], number: int, uncordoned: Bools
+) -> tuple[list[int], Shortage] | None:
+    """Find pods for which slots or total capacity show that fewer than `number` of `pods` fit.
 
     A *slot* is free capacity, in all resources, for one of these pods. Each class of equivalent pods is
     counted as if it had the nodes to itself, so the count is an upper bound.
 
     Parameters
     ----------
-    pods : sequence of int
+    pods : list of int
         Running pods.
     number : int
         How many of them must be placed.
     uncordoned : bool[N]
         The nodes that take replacements.
     """
-    cluster = move_cluster.cluster
-    total = 0
+    cluster, slots = move_cluster.cluster, 0
     feasible = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for replacement, members in _by_class(move_cluster, pods):
-        mask = _feasible_nodes(cluster, replacement, uncordoned)
-        feasible |= mask
-        total += min(len(members), _count_fitting(cluster, state, replacement, mask))
-    return None if total >= number else _shortage(cluster, _PODS, number, total, np.flatnonzero(feasible))
-
-
-def capacity_shortage(
-    move_cluster: MoveCluster, state: State, pods: Sequence[int], uncordoned: Bools
-) -> tuple[list[int], Shortage] | None:
-    """Find pods whose replacements together request more than their feasible nodes have free.
-
-    The parameters are those of `slot_shortage`, but all pods must be placed.
-
-    Returns
-    -------
-    tuple or None
-        The pods and their shortage, if there is one.
-    """
-    cluster = move_cluster.cluster
     groups: dict[bytes, tuple[Bools, list[int]]] = {}
     for replacement, members in _by_class(move_cluster, pods):
         mask = _feasible_nodes(cluster, replacement, uncordoned)
+        feasible |= mask
+        slots += min(len(members), int(fitting_copies(state, _demand(cluster, replacement))[mask].sum()))
         groups.setdefault(mask.tobytes(), (mask, []))[1].extend(members)
+    if slots < number:
+        return pods, _shortage(cluster, _PODS, number, slots, np.flatnonzero(feasible))
+    if number < len(pods):  # summing the requests is valid only if all pods must be placed
+        return None
     # For each set of feasible nodes, smallest first, add up the pods that can go nowhere else.
     for mask in sorted((mask for mask, _ in groups.values()), key=np.count_nonzero):
         confined = [i for other, members in groups.values() if not (other & ~mask).any() for i in members]
@@ -196,20 +182,6 @@ def _demand(cluster: Cluster, i: int) -> tuple[int, ...] | None:
     return tuple(
         0 if cluster.resources[r] in served_by_devices else amount for r, amount in enumerate(demand)
     )
-
-
-def _count_fitting(cluster: Cluster, state: State, replacement: int, mask: Bools) -> int:
-    """Count, node by node, how many pods of a replacement's class fit."""
-    nodes = np.flatnonzero(mask)
-    demand = _demand(cluster, replacement)
-    if demand is None:
-        return len(cluster.pods) if len(nodes) else 0
-    copies = np.maximum(cluster.allowed_pods[nodes] - state.pod_count[nodes], 0)
-    for r, amount in enumerate(demand):
-        if amount > 0:
-            free = np.maximum(cluster.allocatable[r][nodes] - state.requested[r][nodes], 0)
-            copies = np.minimum(copies, free // amount)
-    return int(copies.sum())
 
 
 def _first_shortage(

@@ -20,20 +20,18 @@ from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.results.drain import Obstacle
 from ....solver.ordering.depth_first import Verdict
 from .every_order import EveryOrder
-from .obstacles import capacity_shortage, closed_budgets, slot_shortage, unmovable
+from .obstacles import closed_budgets, find_shortage, unmovable
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterator
+    from collections.abc import Callable, Iterator
 
     from ....framework.state.moves import Change
     from ....framework.state.state import State
+    from .rounds import DrainSolver
     from .task import DrainTask
 
     Proof = Callable[[State, tuple[int, ...], "PlacementNeed"], Obstacle | None]
     """Proves that some nodes cannot be emptied first, because too few of their pods fit elsewhere."""
-
-    MaxPlaceable = Callable[[State, Collection[int], Collection[int]], int]
-    """An upper bound on the pods that can be placed at once, given the cordoned nodes."""
 
 
 class PlacementNeed(NamedTuple):
@@ -59,16 +57,11 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
 
     def prove_by_counting(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
         uncordoned = move_cluster.nodes_except((*nodes, *task.initially_cordoned))
-        shortage = slot_shortage(move_cluster, state, need.pods, need.number, uncordoned)
-        if shortage is not None:
-            return _capacity_obstacle(task, nodes, need).model_copy(update={"shortage": shortage})
-        if need.number < len(need.pods):  # summing the requests is valid only if all pods must be placed
-            return None
-        overflow = capacity_shortage(move_cluster, state, need.pods, uncordoned)
+        overflow = find_shortage(move_cluster, state, need.pods, need.number, uncordoned)
         if overflow is None:
             return None
         pods, shortage = overflow
-        subset = PlacementNeed(pods, len(pods), need.budget)
+        subset = PlacementNeed(pods, min(need.number, len(pods)), need.budget)
         return _capacity_obstacle(task, nodes, subset).model_copy(update={"shortage": shortage})
 
     if not task.restarts_groups:
@@ -76,7 +69,7 @@ def certain_obstacles(task: DrainTask) -> tuple[Obstacle, ...]:
     return tuple(obstacles)
 
 
-def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Obstacle, ...]:
+def searched_obstacles(task: DrainTask, solver: DrainSolver) -> tuple[Obstacle, ...]:
     """Return the capacity obstacles that the solver proves, if any."""
 
     def search(state: State, nodes: tuple[int, ...], need: PlacementNeed) -> Obstacle | None:
@@ -84,7 +77,7 @@ def searched_obstacles(task: DrainTask, max_placeable: MaxPlaceable) -> tuple[Ob
         state = state.copy()
         for i in {i for n in nodes for i in task.movable_on(state, n)}.difference(need.pods):
             state.remove(i)
-        upper_bound = max_placeable(state, need.pods, {*nodes, *task.initially_cordoned})
+        upper_bound = solver.max_placeable(task, state, need.pods, {*nodes, *task.initially_cordoned})
         return (
             _capacity_obstacle(task, nodes, need).model_copy(update={"fit": upper_bound})
             if upper_bound < need.number

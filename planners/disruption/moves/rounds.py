@@ -9,7 +9,7 @@ In these functions, `pods` are the departing pods, and `closed` the cordoned nod
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, cast
 
@@ -19,7 +19,6 @@ from ....models.lifecycle.node_factory import cordoned
 from ....models.lifecycle.owners import with_spec, with_status
 from ....models.lifecycle.pod_removal import without_pods
 from ....models.tiers import scheduled
-from ....solver.api import solve_round
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable
@@ -32,7 +31,9 @@ if TYPE_CHECKING:
     from ....models.kubernetes.pod import Pod
     from ....models.plan import Plan
     from ....models.snapshot import Snapshot
+    from ....solver.deadline import Deadline
     from ....solver.options import ProgressCallback, SolveOptions
+    from .task import DrainTask
 
 _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 
@@ -40,74 +41,60 @@ _NO_EVICTIONS: Final = EvictionLimits(evictions=0)
 _COMMON_PRIORITY: Final = 0
 
 
-def find_targets(
-    move_cluster: MoveCluster,
-    state: State,
-    pods: Collection[int],
-    closed: Collection[int],
-    options: SolveOptions,
-    progress: ProgressCallback | None = None,
-) -> dict[int, int]:
-    """Find a target node outside `closed` for the replacement of each running pod in `pods`.
+@dataclass(frozen=True)
+class DrainSolver:
+    """Solves the rounds of a drain until its deadline."""
 
-    Returns
-    -------
-    dict
-        Maps each running pod whose replacement is placed to that node, in the plan's order of bindings.
-    """
-    cluster = move_cluster.cluster
-    # Only the placement of all replacements matters: one tier for each of their priorities.
-    levels = len({cluster.pods[i].priority for i in pods})
-    options = replace(options, tiers=levels)
-    lowest = min((cluster.pods[i].priority for i in pods), default=0)
-    # A nominated pod keeps its capacity against pods of the same or a lower priority.
-    reserved = {i for i in move_cluster.rules.nominees if cluster.pods[i].priority >= lowest}
-    plan = _solved(move_cluster, round_of(move_cluster, state, pods, closed, reserved), options, progress)
-    node_of = plan.placed()
-    old = {cluster.pods[move_cluster.replacement_of(i)].key: i for i in pods}
-    order = [step.bind for step in plan.steps if step.bind is not None]
-    return {old[key]: cluster.node_index[node_of[key]] for key in order if key in old and key in node_of}
+    options: SolveOptions
+    deadline: Deadline
+    progress: ProgressCallback | None = None
 
+    def find_targets(
+        self, task: DrainTask, state: State, pods: Collection[int], closed: Collection[int]
+    ) -> dict[int, int]:
+        """Map each running pod whose replacement is placed to that node, in the plan's order of bindings."""
+        move_cluster, cluster = task.move_cluster, state.cluster
+        priorities = {cluster.pods[i].priority for i in pods}
+        lowest = min(priorities, default=0)
+        # A nominated pod keeps its capacity against pods of the same or a lower priority.
+        reserved = {i for i in move_cluster.rules.nominees if cluster.pods[i].priority >= lowest}
+        # Only the placement of all replacements matters: one tier for each of their priorities.
+        plan = self._solve(round_of(move_cluster, state, pods, closed, reserved), cluster, len(priorities))
+        old = {cluster.pods[move_cluster.replacement_of(i)].key: i for i in pods}
+        return {old[s.bind]: cluster.node_index[s.node] for s in plan.steps if s.bind in old and s.node}
 
-def max_placeable(
-    move_cluster: MoveCluster,
-    state: State,
-    pods: Collection[int],
-    closed: Collection[int],
-    options: SolveOptions,
-    progress: ProgressCallback | None = None,
-    *,
-    others_stay: bool = True,
-) -> int:
-    """Return an upper bound on the replacements that fit at once, whichever pods are in transit.
+    def max_placeable(
+        self, task: DrainTask, state: State, pods: Collection[int], closed: Collection[int]
+    ) -> int:
+        """Return an upper bound on the replacements that fit at once, whichever pods are in transit."""
+        # Default spread constraints would apply to the pods whose own ones are removed below.
+        if self.deadline.expired or _has_hard_defaults(state.cluster):
+            return len(pods)
+        snapshot = round_of(task.move_cluster, state, pods, closed)
+        bound = {item.key for item in snapshot.persistent_volume_claims if item.spec.volume_name}
+        keys = {state.cluster.pods[task.move_cluster.replacement_of(i)].key for i in pods}
+        relaxed = [_relaxed_for_counting(pod, bound) if pod.key in keys else pod for pod in snapshot.pods]
+        # If several nodes roll together, the pods of the other ones may be evicted before these are placed.
+        if (task.nodes_at_a_time or 1) > 1:
+            relaxed = list(map(_without_anti_affinity, relaxed))
+        plan = self._solve(replace(snapshot, pods=tuple(relaxed)), state.cluster, self.options.tiers)
+        limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_COMMON_PRIORITY)]
+        return min([len(pods), *(limit for limit in limits if limit is not None)])
 
-    Parameters
-    ----------
-    others_stay : bool
-        Whether all other pods of `state` stay in place until these are placed.
-    """
-    # Default spread constraints would apply to the pods whose own ones are removed below.
-    if _has_hard_defaults(move_cluster.cluster):
-        return len(pods)
-    snapshot = round_of(move_cluster, state, pods, closed)
-    bound_claims = {item.key for item in snapshot.persistent_volume_claims if item.spec.volume_name}
-    keys = {move_cluster.cluster.pods[move_cluster.replacement_of(i)].key for i in pods}
-    relaxed = [_relaxed_for_counting(pod, bound_claims) if pod.key in keys else pod for pod in snapshot.pods]
-    if not others_stay:
-        relaxed = list(map(_without_anti_affinity, relaxed))
-    plan = _solved(move_cluster, replace(snapshot, pods=tuple(relaxed)), options, progress)
-    limits = [tier.bound for tier in plan.tiers if tier.name == scheduled(_COMMON_PRIORITY)]
-    return min([len(pods), *(limit for limit in limits if limit is not None)])
+    @property
+    def remaining_options(self) -> SolveOptions:
+        """The options with the remaining time, which must be positive even after the deadline."""
+        return replace(self.options, time_limit=max(self.deadline.remaining, 1e-6))
 
+    def _solve(self, snapshot: Snapshot, like: Cluster, tiers: int | None) -> Plan:
+        """Solve a round; Ctrl-C aborts it, since a partial drain is of no use."""
+        from ....solver.api import solve_round  # slow to import, and most drains do without it
 
-def _solved(
-    move_cluster: MoveCluster, snapshot: Snapshot, options: SolveOptions, progress: ProgressCallback | None
-) -> Plan:
-    """Solve a round; Ctrl-C aborts it, since a partial drain is of no use."""
-    plan = solve_round(snapshot, options, progress, like=move_cluster.cluster).plan
-    if plan.stats.interrupted:
-        raise KeyboardInterrupt
-    return plan
+        options = replace(self.remaining_options, tiers=tiers)
+        plan = solve_round(snapshot, options, self.progress, like=like).plan
+        if plan.stats.interrupted:
+            raise KeyboardInterrupt
+        return plan
 
 
 def _has_hard_defaults(cluster: Cluster) -> bool:
@@ -198,20 +185,15 @@ def _relaxed_for_counting(pod: Pod, bound_claims: Collection[str]) -> Pod:
             or f"{pod.namespace}/{claim.claim_name}" in bound_claims
         )
     )
-    return pod.model_copy(
-        update={
-            "spec": spec.model_copy(
-                update={
-                    "affinity": affinity,
-                    "topology_spread_constraints": (),
-                    "scheduling_group": None,
-                    "workload_ref": None,
-                    "resource_claims": (),
-                    "volumes": bound_volumes,
-                    "priority": _COMMON_PRIORITY,
-                }
-            )
-        }
+    return with_spec(
+        pod,
+        affinity=affinity,
+        topology_spread_constraints=(),
+        scheduling_group=None,
+        workload_ref=None,
+        resource_claims=(),
+        volumes=bound_volumes,
+        priority=_COMMON_PRIORITY,
     )
 
 

@@ -9,20 +9,20 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
-from ....models.errors import is_interrupt
 from ....models.plan import Stats, Tier
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Protected, Rebalance, Unmovable
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from ....solver.plans.bound import Bound, tiers_of
+from ....solver.plans.bound import tiers_of
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
 from ...certificates.node_choice.prover import with_certificates
+from ...interruption import Interruption
 from ..moves.assumptions import move_assumptions
 from .decoding import in_batches, outcome_of
 from .document import replay_to_document
@@ -35,12 +35,11 @@ from .starts import empty_nodes_greedily
 from .value import value_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from ....encoders.problem import Problem
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
-    from ....solver.plans.objective import ObjectiveVector
     from .state import MoveState
 
 # The time that is reserved after the search, as a share of the limit: the least and the most.
@@ -62,17 +61,6 @@ BASELINES: Final = {
     "spread": "nothing moves",
     "skew": "nothing moves",
 }
-
-
-class _Findings(NamedTuple):
-    """What the search found: its best plan with that plan's value and bounds, and the frontier if wanted."""
-
-    state: MoveState
-    best: Outcome
-    value: ObjectiveVector
-    bounds: Mapping[str, Bound]
-    frontier: tuple[FrontPoint, ...] | None
-    interrupted: bool
 
 
 def rebalance(
@@ -118,15 +106,20 @@ def rebalance(
     search_limit, final_pass_limit = _time_limits(options.time_limit, setup_seconds=monotonic() - start)
     main_limit = search_limit * (1 - _FRONTIER_SHARE) if frontier else search_limit
     search = MoveSearch(problem, replace(options, time_limit=main_limit), progress, watch, start)
-    frontier_deadline = Deadline(start + search_limit) if frontier else None
-    found = _search(search, baseline, options, frontier_deadline, watch)
-
+    state = search.state
+    state.offer(baseline)  # however early an interrupt comes, the answer is no worse
+    with Interruption() as interruption:
+        search.run()
+    state.interrupted |= interruption.occurred
+    points: tuple[FrontPoint, ...] | None = () if frontier else None
+    if frontier and not state.interrupted:
+        points = search_frontier(problem, search, [baseline], options, Deadline(start + search_limit), watch)
     # After Ctrl-C, the final pass gets no time.
-    final_pass_deadline = Deadline(start if found.interrupted else start + final_pass_limit)
-    answer, final_pass_interrupted = run_to_the_end(
-        lambda: _build_answer(snapshot, round_, found, baseline, options, final_pass_deadline, watch)
+    final_pass_deadline = Deadline(start if state.interrupted else start + final_pass_limit)
+    answer, interrupted = run_to_the_end(
+        lambda: _build_answer(snapshot, round_, state, baseline, final_pass_deadline, watch)
     )
-    interrupted = found.interrupted or final_pass_interrupted
+    interrupted |= state.interrupted
 
     # An operator may open a PodDisruptionBudget that it manages, which could allow a better plan. The answer
     # lists such budgets as its `conditions`; a second search can show that they make no difference.
@@ -140,50 +133,21 @@ def rebalance(
     stats = answer.stats.model_copy(
         update={"wall_seconds": seconds, "interrupted": interrupted or second_search_interrupted}
     )
-    return answer.model_copy(update={"stats": stats, "conditions": conditions})
-
-
-def _search(
-    search: MoveSearch,
-    baseline: Outcome,
-    options: SolveOptions,
-    frontier_deadline: Deadline | None,
-    watch: ProgressListener,
-) -> _Findings:
-    """Search for the best plan, and then for the frontier if it has a deadline. Ctrl-C ends both."""
-    state = search.state
-    state.offer(baseline)  # however early an interrupt comes, the answer is no worse
-    try:
-        search.run()
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        state.interrupted = True
-    best, value = state.incumbent.best, state.incumbent.valuation
-    bounds = state.bounds()
-    points: tuple[FrontPoint, ...] | None
-    if frontier_deadline is None:
-        points = None
-    elif state.interrupted:
-        points = ()
-    else:
-        points = search_frontier(state.problem, search, [baseline], options, frontier_deadline, watch)
-    return _Findings(state, best, value, bounds, points, state.interrupted)
+    return answer.model_copy(update={"stats": stats, "conditions": conditions, "front": points})
 
 
 def _build_answer(
     snapshot: Snapshot,
     round_: MoveRound,
-    found: _Findings,
+    state: MoveState,
     baseline: Outcome,
-    options: SolveOptions,
     deadline: Deadline,
     watch: ProgressListener,
 ) -> Rebalance:
     """Run the final pass until the deadline, replay the plan and the baseline, and describe both."""
-    problem, mobility = found.state.problem, round_.mobility
-    n_variables, n_constraints = found.state.size
-    plan = with_soft_constraints(problem, in_batches(problem, found.best), options.prefer, deadline)
+    problem, mobility, incumbent = state.problem, round_.mobility, state.incumbent
+    n_variables, n_constraints = state.size
+    plan = with_soft_constraints(problem, in_batches(problem, incumbent.best), state.options.prefer, deadline)
     return Rebalance(
         instance=snapshot.name,
         goal=mobility.goal,
@@ -191,20 +155,17 @@ def _build_answer(
         price_unit=round_.price_unit,
         movable=len(mobility.replacement_by_pod),
         unmovable=tuple(_unmovable(round_)),
-        optimal=replay_to_document(round_, plan, tiers_of(found.value, found.bounds), watch),
+        optimal=replay_to_document(round_, plan, tiers_of(incumbent.valuation, state.bounds()), watch),
         protected=tuple(Protected(node=node, reason=reason) for node, reason in round_.protected.items()),
         rule=BASELINES[mobility.goal],
-        heuristic=replay_to_document(
-            round_, baseline, tiers_of(_objective_value(problem, baseline, options)), watch
-        ),
-        front=found.frontier,
+        heuristic=replay_to_document(round_, baseline, tiers_of(state.evaluate(baseline)), watch),
+        front=None,
         assumptions=tuple(move_assumptions(snapshot, round_.move_cluster, admit=mobility.schedules_pending)),
         stats=Stats(
             variables=n_variables,
             constraints=n_constraints,
             verified=True,
-            interrupted=found.interrupted,
-            methods=found.state.statistics(),
+            methods=state.statistics(),
         ),
     )
 
@@ -238,18 +199,9 @@ def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -
         greedy, _ = greedy_outcome(round_.input_cluster, listener=listener)
         return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
     if goal in ("free-nodes", "cheapest", "pack"):
-        plan, _ = outcome_of(problem, empty_nodes_greedily(problem))
-        options = SolveOptions()
-        costs = _objective_value(problem, plan, options).costs
-        costs_without_moves = _objective_value(problem, Outcome(), options).costs
-        return plan if costs < costs_without_moves else Outcome()
+        plans = (outcome_of(problem, moves) for moves in ((), empty_nodes_greedily(problem)))
+        return min(plans, key=lambda plan: value_of(problem.cluster, round_.mobility, *plan).costs)[0]
     return Outcome()
-
-
-def _objective_value(problem: Problem, outcome: Outcome, options: SolveOptions) -> ObjectiveVector:
-    assert problem.mobility is not None
-    _, end = outcome_of(problem, outcome.moves)
-    return value_of(problem.cluster, problem.mobility, outcome, end, options.prefer)
 
 
 def _unmovable(round_: MoveRound) -> Iterator[Unmovable]:

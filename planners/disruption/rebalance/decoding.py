@@ -10,9 +10,8 @@ of pod classes and victim classes.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 from ....encoders.moves import movable_by_class
 from ....framework.planning.moves.moving import MoveCluster
@@ -21,7 +20,7 @@ from ....solver.deadline import NEVER, Deadline
 from ....solver.model.solution import Component
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.decoding import count_by_class
-from ....solver.ordering.depth_first import Verdict
+from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
 from ..moves.replay import replay_changes
@@ -45,60 +44,16 @@ _MAX_SINGLE_EVICTIONS: Final = 500
 _MAX_SEARCHED_MOVES: Final = 12
 
 
-@dataclass(frozen=True)
-class DecodedMoves:
-    """The result of decoding a solution.
-
-    Attributes
-    ----------
-    outcome, end : Outcome, State
-        The plan and its final state. Without a complete order, the plan has the moves that could be ordered.
-    is_complete : bool
-        Whether the plan has all moves of the solution.
-    conflict : (Component, Component) or None
-        If it is proven that no order exists: the pods in conflict, and the other pods whose eviction might
-        resolve the conflict.
-    """
-
-    outcome: Outcome
-    end: State
-    is_complete: bool
-    conflict: tuple[Component, Component] | None = None
-
-
-class _OrderResult(NamedTuple):
-    """The result of a search for an order.
-
-    Attributes
-    ----------
-    moves : sequence or None
-        A complete order, if one was found.
-    partial_order : sequence
-        Otherwise, the longest partial order that replaces all the pods that it evicts.
-    is_infeasible : bool
-        Whether it is proven that no complete order exists.
-    """
-
-    moves: Sequence[Move] | None
-    partial_order: Sequence[Move] = ()
-    is_infeasible: bool = False
-
-
-def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DecodedMoves:
-    """Find an order for a solution's moves."""
+def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DfsResult[Move]:
+    """Find an order for a solution's moves. Without one, the result has the moves that could be ordered."""
     # If a pod leaves a node that receives an equivalent pod, the two cancel out: the pod simply stays.
-    target = relocations(problem, solution, cancel=True)
-    moves, partial_order, is_infeasible = _find_order(problem, target, deadline)
+    order = _find_order(problem, relocations(problem, solution, cancel=True), deadline)
     # With devices the search never proves infeasibility, so any failure may mean that no order exists.
-    may_have_no_order = moves is None and (is_infeasible or problem.devices is not None)
-    if may_have_no_order and has_redundant_move(problem, solution):
+    failure = Verdict.NONE_EXISTS if problem.devices is None else Verdict.LIMIT_REACHED
+    if order.verdict is failure and has_redundant_move(problem, solution):
         # Such a redundant move frees capacity for a while, which can unblock other moves. So try with it.
-        target = relocations(problem, solution, cancel=False)
-        moves, partial_order, is_infeasible = _find_order(problem, target, deadline)
-    if moves is not None:
-        return DecodedMoves(*outcome_of(problem, moves), is_complete=True)
-    conflict = _conflict(problem, solution) if is_infeasible else None
-    return DecodedMoves(*outcome_of(problem, partial_order), is_complete=False, conflict=conflict)
+        return _find_order(problem, relocations(problem, solution, cancel=False), deadline)
+    return order
 
 
 def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
@@ -118,14 +73,15 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     )
 
     def reorder() -> Sequence[Move] | None:
-        """Find an order that keeps a ready replica of each workload in `replicas.kept`.
+        """Find an order that keeps a ready replica of each workload in `replicas.protected`.
 
         `with_fewest_outages` sets that attribute before each call, and the move rules read it.
         """
         greedy_only = Deadline.after(0)  # the deadline stops only the exhaustive search
         deadline = NEVER if len(target.victims) <= _MAX_SEARCHED_MOVES else greedy_only
-        moves = _find_order(problem, target, deadline).moves
-        return moves if moves is not None and passes_replay(problem, moves) else None
+        result = _find_order(problem, target, deadline)
+        is_valid = result.verdict is Verdict.FOUND and passes_replay(problem, result.moves)
+        return result.moves if is_valid else None
 
     first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
     replicas = problem.mobility.rules.allowances.replicas
@@ -160,22 +116,22 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
     return Outcome(tuple(moves), placed=bound_nodes(moves), victims=victims, allocations=allocations), end
 
 
-def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _OrderResult:
+def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> DfsResult[Move]:
     """Look for an order: greedily in batches, greedily one eviction at a time, and then exhaustively."""
-    partial_order: Sequence[Move] = ()
+    partial_order: tuple[Move, ...] = ()
     for is_batched in (True, False):
         if not is_batched and len(target.victims) > _MAX_SINGLE_EVICTIONS:
             break
         order = greedy_order(problem, target, in_batches=is_batched)
         if order.is_complete:
-            return _OrderResult(order.moves)
+            return DfsResult(Verdict.FOUND, tuple(order.moves))
         if order.prefix_length > len(partial_order):
-            partial_order = order.moves[: order.prefix_length]
+            partial_order = tuple(order.moves[: order.prefix_length])
     if len(target.victims) + sum(target.counts.values()) > _MAX_STEPS:
-        return _OrderResult(None, partial_order)
-    result = order.targets.search(problem.state, _MAX_STATES, deadline)
+        return DfsResult(Verdict.LIMIT_REACHED, partial_order)
+    result = depth_first(order.targets, order.targets.start(problem.state), _MAX_STATES, deadline)
     if result.verdict is Verdict.FOUND:
-        return _OrderResult(result.moves)
+        return result
     # The search tries only the devices that the allocator chooses. It also counts pods by class, which
     # determines the remaining disruptions only if all evicted pods of a class charge the same budgets.
     evicted = set(order.targets.victims.values())
@@ -183,10 +139,10 @@ def _find_order(problem: Problem, target: Relocations, deadline: Deadline) -> _O
         len({victims.pdb_indices for victims in replaced if victims.index in evicted}) <= 1
         for replaced in movable_by_class(problem).values()
     )
-    return _OrderResult(None, partial_order, is_exhaustive and result.verdict is Verdict.NONE_EXISTS)
+    return DfsResult(result.verdict if is_exhaustive else Verdict.LIMIT_REACHED, partial_order)
 
 
-def _conflict(problem: Problem, solution: Solution) -> tuple[Component, Component]:
+def conflict_of(problem: Problem, solution: Solution) -> tuple[Component, Component]:
     """Return the pods that contain the conflict of a solution without an order, and those that may help.
 
     The cut is valid only if no pod outside the conflict can change whether an order exists, except by freeing

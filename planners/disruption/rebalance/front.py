@@ -16,11 +16,11 @@ from typing import TYPE_CHECKING, Final
 from ....framework.planning.packing import tightest_node
 from ....framework.state.moves import Bind, Mark
 from ....models import tiers
-from ....models.errors import is_interrupt
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint
 from ....solver.deadline import Deadline
 from ....solver.plans.bound import Bound, Source, tiers_of
+from ...interruption import Interruption
 from .decoding import outcome_of
 from .search import MoveSearch
 from .starts import empty_nodes_greedily
@@ -78,7 +78,7 @@ def search_frontier(
     limits = move_limits(n_moves)
     previous_plan: Outcome | None = None
     points: list[FrontPoint] = []
-    try:
+    with Interruption() as interruption:
         for position, max_moves in enumerate(limits[:-1]):
             # The last point needs no search, so its share remains as a margin for overruns.
             time_share = deadline.remaining / (len(limits) - position)
@@ -101,10 +101,7 @@ def search_frontier(
             points.append(point)
             if is_interrupted:
                 raise KeyboardInterrupt
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        full_search.state.interrupted = True
+    full_search.state.interrupted |= interruption.occurred
     points.append(_point(full_search, limits[-1]))
     return tuple(_tightened(points))
 

@@ -6,18 +6,13 @@ and open it when a node is drained. A better plan may then exist, so the result 
 
 from __future__ import annotations
 
-from collections import defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....framework.rules.eviction_budgets import budgets_covering, eviction_budgets
-from ....models.errors import is_interrupt
-from ....models.kubernetes.workload_kinds import KindTable
-from ....models.lifecycle.operator_budgets import operator_kind_for_budget
-from ....models.lifecycle.owners import Owners, owner_key
 from ....models.plan_model import VerdictCondition
 from ....solver.deadline import monotonic
-from ..moves.obstacles import pods_by_owner
+from ...interruption import Interruption
+from ..moves.obstacles import closed_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -61,11 +56,9 @@ def operator_conditions(
     if conditions and solve and has_time:
         budgets = tuple(item for item in snapshot.pod_disruption_budgets if item.key not in conditions)
         without_budgets = replace(snapshot, pod_disruption_budgets=budgets)
-        try:
+        with Interruption() as interruption:
             tiers_if_opened = solve(without_budgets, replace(options, time_limit=seconds))
-        except BaseException as error:
-            if not is_interrupt(error):
-                raise
+        if interruption.occurred:
             return tuple(conditions.values()), True
         values = {tier.name: tier.value for tier in tiers}
         if all(tier.proven and tier.value == values.get(tier.name, 0) for tier in tiers_if_opened):
@@ -75,28 +68,13 @@ def operator_conditions(
 
 def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     """Return the conditions by budget, for pods that nothing but their budget keeps in place."""
-    cluster = round_.input_cluster
-    blocked_pods = defaultdict(list)
-    for i in round_.unmovable:
-        # `unmovable_reasons` has every reason except a closed budget.
-        is_kept_only_by_budget = i not in round_.move_cluster.movable.unmovable_reasons
-        if is_kept_only_by_budget:
-            # Several budgets on one pod would be a reason of their own, since the eviction API refuses it.
-            only_budget = budgets_covering(cluster, i)[0]
-            blocked_pods[only_budget.index].append(cluster.pods[i].pod)
-    if not blocked_pods:
-        return {}
-    snapshot, budgets = cluster.snapshot, eviction_budgets(cluster)
-    kinds, owners = KindTable(snapshot.custom_resources), Owners(snapshot)
-    siblings = pods_by_owner(snapshot.pods)
-    conditions = {}
-    for index, pods in blocked_pods.items():
-        budget = budgets[index]
-        if operator := operator_kind_for_budget(
-            kinds, owners, budget.source, pods, siblings[owner_key(pods[0])]
-        ):
-            conditions[budget.key] = VerdictCondition(
-                cause=f"PDB {budget.key} is closed, but the operator of {operator} may open it",
-                pods=tuple(pod.key for pod in pods),
-            )
-    return conditions
+    # `unmovable_reasons` has every reason except a closed budget.
+    pods = (i for i in round_.unmovable if i not in round_.move_cluster.movable.unmovable_reasons)
+    return {
+        each.budget: VerdictCondition(
+            cause=f"PDB {each.budget} is closed, but the operator of {each.operator} may open it",
+            pods=each.pods,
+        )
+        for each in closed_budgets(round_.move_cluster, pods)
+        if each.budget and each.operator
+    }

@@ -20,11 +20,12 @@ from ....framework.planning.measures.preferences import max_points, occupied_nod
 from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import containing_errors
+from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.objective import end_state
 from ....solver.search.state import Decoded
 from ...packing.planner_state import PlannerState
 from .assignment import match_evictions_to_bindings
-from .decoding import decode, outcome_of, replay_error
+from .decoding import conflict_of, decode, outcome_of, replay_error
 from .order import greedy_order
 from .relaxation import MoveRelaxation
 from .spread_rows import add_final_spread_rows
@@ -106,11 +107,11 @@ class MoveState(PlannerState):
         If the solution's moves are proven to have no valid order, a no-good cut excludes it from the model.
         """
         decoded = decode(self.problem, solution, min(self.deadline, Deadline.after(self._order_seconds)))
-        value = self.offer(decoded.outcome, decoded.end)
-        if not decoded.is_complete:
-            if decoded.conflict is None:
-                return Decoded.FELL_SHORT
-            self.model.add_nogood(*decoded.conflict, solution)
+        value = self.offer(*outcome_of(self.problem, decoded.moves))
+        if decoded.verdict is Verdict.LIMIT_REACHED:
+            return Decoded.FELL_SHORT
+        if decoded.verdict is Verdict.NONE_EXISTS:
+            self.model.add_nogood(*conflict_of(self.problem, solution), solution)
             return Decoded.EXCLUDED
         costs = {t.name: t.cost for t in value.tiers}
         modelled = [n for n in names if n in solution.goals]

@@ -1,7 +1,6 @@
 """Drains of tiny clusters: verdicts, move counts and proofs of impossibility."""
 
 from dataclasses import dataclass, field
-from functools import partial
 
 import pytest
 from support.builders.core import budget, cluster, node, pod
@@ -20,8 +19,9 @@ from kubestow.planners.disruption.moves.drain_steps import check_drained, drain_
 from kubestow.planners.disruption.moves.every_order import EveryOrder
 from kubestow.planners.disruption.moves.proofs import searched_obstacles
 from kubestow.planners.disruption.moves.replay import changes_of
-from kubestow.planners.disruption.moves.rounds import max_placeable
+from kubestow.planners.disruption.moves.rounds import DrainSolver
 from kubestow.planners.disruption.moves.task import task_of
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.ordering.depth_first import Verdict
 from kubestow.solver.plans.replay import ReplayFailure
@@ -380,7 +380,7 @@ def test_solver_proves_no_obstacle_if_pods_are_repelled_by_a_pod_that_leaves_too
     snapshot, options = cluster(*nodes, V, W, rival, ONE_WEB), DrainOptions(rolling=1)
     assert drain(snapshot, ["a"], options, SEARCH).verdict == "possible"
     task = task_of(snapshot, ["a"], options, ignore_progress)
-    assert not searched_obstacles(task, partial(max_placeable, task.move_cluster, options=SEARCH))
+    assert not searched_obstacles(task, DrainSolver(SEARCH, Deadline.after(SEARCH.time_limit)))
 
 
 def test_interrupt_while_computing_once_open_keeps_the_verdict():

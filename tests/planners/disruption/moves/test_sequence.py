@@ -8,6 +8,7 @@ from support.runners.moves import format_moves
 from kubestow.framework.state.state import State
 from kubestow.planners.disruption.moves.replay import replay_changes
 from kubestow.planners.disruption.moves.sequence import sequence
+from kubestow.solver.ordering.depth_first import Verdict
 
 V = pod("v").label(app="web").owned().req(cpu="2").on("a")
 W = V.named("w")
@@ -24,17 +25,16 @@ def find_order(move_cluster, effort=2_000, **target_nodes):
         targets(move_cluster, **target_nodes),
         effort=effort,
     )
-    if ordering.changes is not None:
-        run = replay_changes(move_cluster, ordering.changes)
+    if ordering.moves:
+        run = replay_changes(move_cluster, ordering.moves)
         assert not run.fault
-        assert (run.end.node_of == ordering.state.node_of).all()
+        for i, target in targets(move_cluster, **target_nodes).items():
+            assert run.end.node_of[move_cluster.replacement_of(i)] == target
     return ordering
 
 
 def format_order(move_cluster, ordering):
-    return (
-        None if ordering.changes is None else ", ".join(format_moves(move_cluster.cluster, ordering.changes))
-    )
+    return ", ".join(format_moves(move_cluster.cluster, ordering.moves)) or None
 
 
 @pytest.mark.parametrize(
@@ -57,7 +57,7 @@ def test_batch_size_follows_pdb(allowed, order):
     move_cluster = move_cluster_of(node("a"), node("b"), V, W, budget("web", allowed=allowed, app="web"))
     ordering = find_order(move_cluster, v="b", w="b")
     assert format_order(move_cluster, ordering) == order
-    assert ordering.proven == (order is None)
+    assert (ordering.verdict is Verdict.NONE_EXISTS) == (order is None)
 
 
 def test_pod_that_frees_target_moves_first():
@@ -80,15 +80,13 @@ def test_swapping_pods_leave_together():
 
 def test_swap_is_impossible_one_pod_at_a_time():
     move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
-    assert find_order(move_cluster, x="b", y="a").changes is None
-    assert find_order(move_cluster, x="b", y="a").proven
+    assert find_order(move_cluster, x="b", y="a").verdict is Verdict.NONE_EXISTS
 
 
 def test_search_at_effort_limit_proves_nothing():
     move_cluster = move_cluster_of(*ZONES, X, Y, budget("db", allowed=1, app="db"))
     ordering = find_order(move_cluster, x="b", y="a", effort=1)
-    assert ordering.changes is None
-    assert not ordering.proven
+    assert ordering.verdict is Verdict.LIMIT_REACHED
 
 
 def test_pod_moves_before_its_affinity_target_leaves():
