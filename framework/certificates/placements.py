@@ -27,12 +27,15 @@ from ..workload.composite_rules import joint_domains
 from .knapsack import ConditionalLimits
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ..definitions.arrays import Ints
     from .affinity import Affinity
     from .ceilings import Ceiling
     from .model import NodeModel
+
+# The entries of `copies` that are read in the time of one state of a knapsack.
+_ENTRIES_PER_WORK = 64
 
 
 class Occupancy(NamedTuple):
@@ -64,7 +67,12 @@ class PlacementLimits:
     """
 
     def __init__(
-        self, model: NodeModel, ceilings: Sequence[Ceiling], affinities: Sequence[Affinity], victims: Ints
+        self,
+        model: NodeModel,
+        ceilings: Sequence[Ceiling],
+        affinities: Sequence[Affinity],
+        victims: Ints,
+        spend: Callable[[int], None],
     ) -> None:
         self._model, self.victims = model, victims
         self.affinities = affinities
@@ -82,7 +90,7 @@ class PlacementLimits:
         self._counting: dict[int, list[Ceiling]] = defaultdict(list)
         for ceiling in ceilings:
             self._apply_ceiling(ceiling)
-        self._apply_affinity()
+        self._apply_affinity(spend)
         self._apply_groups()
         self.placeable = np.minimum(self.copies.sum(axis=1), model.sizes)
 
@@ -182,14 +190,16 @@ class PlacementLimits:
         for pod in (*(classes[cls][0] for cls in counted), *counted_victims):
             self._counting[pod].append(ceiling)
 
-    def _apply_affinity(self) -> None:
+    def _apply_affinity(self, spend: Callable[[int], None]) -> None:
         """Exclude the nodes on which a class's required affinity cannot be satisfied.
 
-        Unless a pod matches its own terms, it needs a domain that has or may receive a matching pod.
+        Unless a pod matches its own terms, it needs a domain that has or may receive a matching pod. A chain
+        of affinities can take one pass for each link, so `spend` receives the work and may stop it.
         """
         total = None
         while self.affinities and total != (total := self.copies.sum()):  # a match may lose nodes too
             for _, carriers, matching, domain, is_satisfied in self.affinities:
+                spend(1 + (len(carriers) + len(matching)) * len(domain) // _ENTRIES_PER_WORK)
                 may_receive_match = np.isin(domain, domain[self.copies[matching].any(axis=0)])
                 self.copies[carriers] *= (domain >= 0) & (is_satisfied | may_receive_match)
 

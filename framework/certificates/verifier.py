@@ -118,7 +118,7 @@ class NodeVerifier:
     ) -> tuple[list[Knapsack], int]:
         """Return the nodes' knapsacks, and the most total profit with which they prove a tier's bound."""
         assert tier.bound is not None
-        lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale})
+        lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale}, spend)
         step = self._step(tier.name)
         # Every cost is a multiple of the step, so it suffices to exceed the last multiple below the bound.
         last_multiple_below = (signed_cost(tier, tier.bound) - 1) // step * step
@@ -133,7 +133,9 @@ class NodeVerifier:
                 knapsacks.append(subproblem)
         return knapsacks, max_profit
 
-    def _lagrangian(self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int]) -> Lagrangian:
+    def _lagrangian(
+        self, tier: Tier, above: Sequence[Tier], multipliers: Mapping[str, int], spend: Callable[[int], None]
+    ) -> Lagrangian:
         """Build the relaxation of a tier, given the plan's values in the tiers above."""
         # A tier above becomes the row `cost <= the plan's cost` if the model can express its cost. It can for
         # certifiable tiers, and for others that placed pods add to, like `tiers.KEPT`. Omitting a row only
@@ -148,7 +150,9 @@ class NodeVerifier:
         evictions = self.model.possible_evictions(zero_tiers)
         victims = np.array(sorted(pod for pods in evictions.values() for pod in pods), dtype=np.int64)
         if self.placement_limits is None or not np.array_equal(self.placement_limits.victims, victims):
-            self.placement_limits = PlacementLimits(self.model, self.ceilings, self.affinities, victims)
+            self.placement_limits = PlacementLimits(
+                self.model, self.ceilings, self.affinities, victims, spend
+            )
         return Lagrangian(self.model, self.placement_limits, evictions, tier_limits, multipliers)
 
     def _step(self, tier: str) -> int:

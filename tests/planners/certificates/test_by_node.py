@@ -35,6 +35,7 @@ from kubestow.framework.rules.eviction_units import eviction_units
 from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.supported import require_supported
 from kubestow.models.certificate import NODE_RELAXATION, Case, Certificate
+from kubestow.models.plan import Tier
 from kubestow.planners.certificates.verifier import InvalidCertificate, certifiable, signed_cost
 from kubestow.solver.api import solve_greedy
 from kubestow.solver.arrays.decoding import assignment_of
@@ -267,3 +268,17 @@ def test_certificate_is_refused_beyond_the_work_limit(solution, monkeypatch):
 def test_verifier_imports_nothing_from_the_solver():
     modules = reachable(graph(), "framework.certificates.verifier")
     assert not [module for module in modules if module.startswith(("solver", "encoders"))]
+
+
+def test_verification_can_stop_while_a_chain_of_affinities_propagates():
+    chain = [ks.pod(f"p{k}").label(app=f"a{k}").affinity("zone", {"app": f"a{k + 1}"}) for k in range(8)]
+    checker = NodeVerifier(build_cluster(ks.cluster(ks.node("n", zone="a"), chain).snapshot))
+    tier = Tier(name="scheduled[priority=0]", sense="max", value=0, bound=0, proven=True)
+    certificate = Certificate(tier=tier.name, relaxation=4, cases=(Case(given=(), multipliers={}),))
+    allowance = iter(range(2 * len(chain)))  # two passes
+
+    with pytest.raises(StopIteration):
+        checker.verify(tier, certificate, [], lambda _: next(allowance))
+    assert checker.placement_limits is None
+    checker.verify(tier, certificate, [])
+    assert not checker.placement_limits.copies.any()
