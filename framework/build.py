@@ -20,6 +20,7 @@ from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
+from .definitions.arrays import Ints
 from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
@@ -57,23 +58,31 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
     """Assign the group numbers of all pods, and index the count classes by their labels."""
     count_classes = _CountClasses(cluster)
     signatures = _Signatures(cluster)
-    classes: dict[Hashable, int] = {}
-    classes_ignoring_claims: dict[Hashable, int] = {}
+    claimless_signatures = []
     for info in cluster.pods:
         if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
         count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
-        key = info.count_class, info.signature
-        info.cls = classes.setdefault(key, len(classes))
-        if without_claims != info.signature:
-            key = info.count_class, without_claims
-        info.cls_ignoring_claims = classes_ignoring_claims.setdefault(key, len(classes_ignoring_claims))
+        claimless_signatures.append(without_claims)
     cluster.parse_cache.release_inherited()
     cluster.first_replica.clear()
     cluster.count_class_representatives = count_classes.first_pods
     cluster.count_class_of = np.array([info.count_class for info in cluster.pods], dtype=np.int64)
     cluster.matchers = count_classes.matcher_index()
+    classes = _pair_numbers(cluster.count_class_of, [info.signature for info in cluster.pods])
+    claimless_classes = _pair_numbers(cluster.count_class_of, claimless_signatures)
+    for info, cls, claimless_class in zip(cluster.pods, classes, claimless_classes, strict=True):
+        info.cls = cls
+        info.cls_ignoring_claims = claimless_class
+
+
+def _pair_numbers(count_classes: Ints, signatures: list[int]) -> list[int]:
+    """Number the distinct pairs of a count class and a signature, in order of appearance."""
+    pairs = np.array(signatures, dtype=np.int64) * len(count_classes) + count_classes
+    _, first, inverse = np.unique(pairs, return_index=True, return_inverse=True)
+    numbers: list[int] = first.argsort().argsort()[inverse].tolist()
+    return numbers
 
 
 def _number_in(numbers: "dict[Hashable, int]", key: "Hashable") -> int:

@@ -126,7 +126,7 @@ def _assemble(
     objects: Objects, name: str, now: datetime | None, expand: bool, feature_gates: FeatureGates | None
 ) -> Snapshot:
     """Build the snapshot: resolve priorities and budgets, create missing pods, and translate gangs."""
-    existing = len(objects.of(Pod))  # expansion appends its pods after these
+    existing = objects.count(Pod)  # expansion appends its pods after these
     if expand:
         expand_controllers(objects, feature_gates)
     if now is None:

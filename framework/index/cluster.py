@@ -199,8 +199,7 @@ class Cluster:
         requests: list[Requests] = []
         replicas = Replicas()
         copyable: dict[int, bool] = {}  # the pods that replicas may copy, and whether also their requests
-        for source, node in self._relevant_pods():
-            index = len(infos)
+        for index, (source, node) in enumerate(self._relevant_pods()):
             if index % _PODS_PER_REPORT == 0:
                 watch("indexing: pods", index, len(self.snapshot.pods))
             earlier = parse_cache.lookup(source)

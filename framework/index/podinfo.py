@@ -174,11 +174,13 @@ def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
     """Compute all four variants. A pod's status counts only on a node, and with in-place resizing enabled."""
     request = pod_requests(pod)
     scored = scoring_requests(pod)
+    status = pod.status
+    may_be_resized = status.container_statuses or status.init_container_statuses or status.resources
+    if pod.spec.resources is None and not (on_node and may_be_resized):
+        return Requests(request, request, scored, scored)
     if on_node and gates.enabled("InPlacePodVerticalScaling"):
         score_usage = running_scoring_requests(pod, by_sums=gates.resize_by_sums)
         return Requests(request, held_requests(pod, gates), scored, score_usage)
-    if pod.spec.resources is None and not on_node:
-        return Requests(request, request, scored, scored)
     # Two cases remain: a pending pod with pod-level requests, and a running pod with resizing disabled.
     # `score_usage` is what a pod counts for once it is on a node, so the rule for running pods applies to
     # both. That rule also reads the amounts in the status, which must not count here.

@@ -14,7 +14,7 @@ def may_have_lost_a_key(content: bytes, value: Any) -> bool:
     Every key has a colon, and strings may contain some. On re-serialisation a lost key loses its colon, and
     only an escaped colon in the input can add one. Counting is far cheaper than parsing here.
     """
-    if b"\\u003a" in content or b"\\u003A" in content:
+    if b"\\" in content and (b"\\u003a" in content or b"\\u003A" in content):
         return True
     try:
         written = orjson.dumps(value)

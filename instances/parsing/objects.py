@@ -10,7 +10,7 @@ WorkloadKind objects. A CronJob or workflow is replaced by the objects that it w
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
-from typing import Any, Final, TypeVar
+from typing import Any, Final, TypeVar, cast
 
 from ...models.errors import InputError
 from ...models.kubernetes.admission import PriorityClasses, admit_pods
@@ -28,7 +28,7 @@ from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
 from .documents import read_documents
 from .files import MemberName
-from .pod_specs import ReplicaReader
+from .pod_specs import Replica, ReplicaReader, build_pods
 from .recognition import (
     SEQUENCES,
     is_manifest,
@@ -103,6 +103,7 @@ class Objects:
         self.skipped: list[str] = []
         self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}  # (kind, key) -> file, place, object
         self._generated: Counter[tuple[str, str]] = Counter()  # (kind, generateName) -> names so far
+        self._admitted: tuple[Pod, ...] = ()
         self._table = KindTable()
         # Objects of unknown kinds that have containers, by kind and version, in case a WorkloadKind follows.
         self._undeclared: dict[tuple[str, str], list[tuple[str, str, dict[str, Any]]]] = {}
@@ -237,8 +238,8 @@ class Objects:
     ) -> None:
         """Parse a raw object with its model, apply the API server's defaults and checks, and keep it."""
         stored = is_stored(raw)
-        if model is Pod and (pod := self._replicas.read(raw, stored=stored)) is not None:
-            self._store(file, place, pod, raw)
+        if model is Pod and (replica := self._replicas.read(raw, stored=stored)) is not None:
+            self._store(file, place, replica, raw)
             return
         try:
             item = read(model, raw, file, self._parse_cache)
@@ -306,16 +307,17 @@ class Objects:
         self.timestamps.scan(raw)
         return self.unknown.scan(type(item), raw, lambda: f"{file}: {title(item)}")
 
-    def _store(self, file: str, place: str, item: AnyObject, raw: dict[str, Any]) -> None:
-        key = (qualified_kind(item), item.key)
+    def _store(self, file: str, place: str, item: AnyObject | Replica, raw: dict[str, Any]) -> None:
+        kind, model = ("Pod", Pod) if isinstance(item, Replica) else (qualified_kind(item), type(item))
+        key = (kind, item.key)
         is_new = key not in self._by_key and not isinstance(file, MemberName)  # with no version to record
         if is_new or self._resolve_duplicate(file, place, key, item, raw):
-            self._by_key[key] = self._items[type(item)][key] = (file, place, item)
+            self._by_key[key] = self._items[model][key] = (file, place, item)
             if self._on_object is not None:
-                self._on_object(item, raw)
+                self._on_object(_built(item), raw)
 
     def _resolve_duplicate(
-        self, file: str, place: str, key: tuple[str, str], item: AnyObject, raw: dict[str, Any]
+        self, file: str, place: str, key: tuple[str, str], item: AnyObject | Replica, raw: dict[str, Any]
     ) -> bool:
         """Record an object's version, and return whether it is new or replaces an older copy.
 
@@ -330,7 +332,8 @@ class Objects:
         if previous is None:
             return True
         previous_file, previous_place, previous_item = previous
-        if previous_item == item:
+        item = _built(item)
+        if _built(previous_item) == item:
             return False
         if _NO_VERSION in (version, newest_so_far) or version == newest_so_far:
             earlier = " ".join(part for part in (previous_file, previous_place) if part)
@@ -358,18 +361,32 @@ class Objects:
         self._by_key[key] = self._items[type(item)][key] = (file, place, item)
 
     def admit_pods(self, classes: PriorityClasses) -> None:
-        """Replace each pod by its admitted form. One at a time, each reuses the memory of the last."""
-        entries = self._items[Pod]
-        admitted = admit_pods(((file, pod) for file, _, pod in entries.values()), classes)
-        for (key, (file, place, _)), pod in zip(entries.items(), admitted, strict=True):
-            self._by_key[key] = entries[key] = (file, place, pod)
+        """Admit the pods, once all are added. Replicas are built from their admitted first pod."""
+        originals: dict[int, tuple[str, Pod]] = {}
+        for file, _, item in self._items[Pod].values():
+            pod = item.first if type(item) is Replica else item
+            originals.setdefault(id(pod), (file, pod))
+        admitted = dict(zip(originals, admit_pods(originals.values(), classes), strict=True))
+        self._admitted = self._built_pods(lambda pod: admitted[id(pod)])
+
+    def _built_pods(self, convert: Callable[[Pod], Pod]) -> tuple[Pod, ...]:
+        items = [item for _, _, item in self._items[Pod].values()]
+        replicas = [item for item in items if type(item) is Replica]
+        built = iter(build_pods(replicas, [convert(replica.first) for replica in replicas]))
+        return tuple([next(built) if type(item) is Replica else convert(item) for item in items])
+
+    def count(self, model: type[AnyObject]) -> int:
+        """Return the number of objects of a kind."""
+        return len(self._items[model])
 
     def has(self, kind: str, key: str) -> bool:
         """Whether there is an object of this kind and key."""
         return (kind, key) in self._by_key
 
     def of(self, model: type[T]) -> tuple[T, ...]:
-        """Return the objects of a kind."""
+        """Return the objects of a kind. Before `admit_pods`, each call builds the replicas again."""
+        if model is Pod:
+            return cast("tuple[T, ...]", self._admitted or self._built_pods(lambda pod: pod))
         return tuple([item for _, _, item in self._items[model].values()])
 
     def custom_resources(self) -> tuple[CustomResource, ...]:
@@ -379,7 +396,12 @@ class Objects:
 
     def with_files(self, model: type[T]) -> list[tuple[str, T]]:
         """Return a (file, object) pair for each object of a kind."""
-        return [(file, item) for file, _, item in self._items[model].values()]
+        files = [file for file, _, _ in self._items[model].values()]
+        return list(zip(files, self.of(model), strict=True))
+
+
+def _built(item: AnyObject | Replica) -> AnyObject:
+    return build_pods([item], [item.first])[0] if isinstance(item, Replica) else item
 
 
 def _ignored_name(kind: str, version: str) -> str:

@@ -8,7 +8,7 @@ from operator import itemgetter
 from typing import Any, TypeVar
 
 from ..errors import InputError
-from .base import assemble
+from .base import assemble, copy_with
 from .pod import Pod, PodSpec
 from .scheduling import CompositePodGroup, PodGroup, PriorityClass
 
@@ -131,4 +131,4 @@ def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> Ite
         new = assemble(PodSpec, values | change, fields_set) if change else spec
         if is_pending:
             _, new = pending.setdefault(id(spec), (spec, new))
-        yield (assemble(Pod, pod.__dict__ | {"spec": new}, pod.__pydantic_fields_set__) if change else pod)
+        yield copy_with(pod, spec=new) if change else pod

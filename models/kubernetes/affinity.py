@@ -1,7 +1,7 @@
 """Node affinity and inter-pod affinity."""
 
 from .base import Int32, KubeModel, Texts, shared
-from .label_selectors import LabelSelector, NodeSelector, NodeSelectorTerm
+from .label_selectors import NodeSelector, NodeSelectorTerm, SharedSelector
 
 
 class PreferredSchedulingTerm(KubeModel):
@@ -35,9 +35,9 @@ class PodAffinityTerm(KubeModel):
     given.
     """
 
-    label_selector: LabelSelector | None = None
+    label_selector: SharedSelector = None
     namespaces: Texts = ()
-    namespace_selector: LabelSelector | None = None
+    namespace_selector: SharedSelector = None
     topology_key: str
     match_label_keys: Texts = ()
     mismatch_label_keys: Texts = ()

@@ -213,6 +213,11 @@ def assemble(model: type[M], values: dict[str, Any], fields_set: set[str]) -> M:
     return result
 
 
+def copy_with(item: M, /, **changes: Any) -> M:
+    """Return a copy with other values for fields that are set already. Cached properties are copied too."""
+    return assemble(type(item), item.__dict__ | changes, item.__pydantic_fields_set__)
+
+
 def compact(item: M) -> M:
     """Let an object and its copies share their field names with others (PEP 412), and return it."""
     holder = _plain_class(type(item))()
@@ -226,7 +231,10 @@ def compact(item: M) -> M:
 def share_fields_sets(item: BaseModel) -> None:
     """Let an object and its single parts share `model_fields_set`, which is half their size, with others."""
     fields_set, values = item.__pydantic_fields_set__, item.__dict__
-    _set_fields_set(item, _shared_set(frozenset(fields_set)))
+    common = _shared_set(frozenset(fields_set))
+    if common is fields_set:  # an interned part that another object has too
+        return
+    _set_fields_set(item, common)
     for name in fields_set:
         if type(type(values[name])) is type(BaseModel):
             share_fields_sets(values[name])

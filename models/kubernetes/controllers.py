@@ -5,7 +5,7 @@ from typing import ClassVar, Literal, Self
 from pydantic import Field, model_validator
 
 from .base import Bool, Int32, KubeModel, StringMap, shared
-from .label_selectors import LabelSelector
+from .label_selectors import SharedSelector
 from .meta import Condition, KubeObject
 from .pod import PodTemplateSpec
 from .policy import IntOrText
@@ -42,7 +42,7 @@ class ReplicaSetSpec(KubeModel):
     """How many pods of which template."""
 
     replicas: Int32 = 1
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
 
 
@@ -97,7 +97,7 @@ class StatefulSetSpec(KubeModel):
     empty_is_absent: ClassVar = frozenset({"podManagementPolicy"})
 
     replicas: Int32 = 1
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
     service_name: str | None = None
     pod_management_policy: str = "OrderedReady"
@@ -134,7 +134,7 @@ class DeploymentSpec(KubeModel):
     """A replica count, pod template and rollout strategy."""
 
     replicas: Int32 = 1
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
     strategy: DeploymentStrategy = shared(DeploymentStrategy())
     paused: Bool = False
@@ -189,7 +189,7 @@ class JobSpec(KubeModel):
     backoff_limit_per_index: Int32 | None = None
     pod_failure_policy: PodFailurePolicy | None = None
     pod_replacement_policy: str | None = None
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
 
     @model_validator(mode="after")
@@ -237,7 +237,7 @@ class DaemonSetStrategy(KubeModel):
 class DaemonSetSpec(KubeModel):
     """One pod of a template on each node."""
 
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     template: PodTemplateSpec = shared(PodTemplateSpec())
     update_strategy: DaemonSetStrategy = shared(DaemonSetStrategy())
 

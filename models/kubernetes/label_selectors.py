@@ -10,11 +10,11 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 
-from .base import KubeModel, StringMap, Texts
+from .base import KubeModel, StringMap, Texts, interned
 
 LabelOperator = Literal["In", "NotIn", "Exists", "DoesNotExist"]
 NodeOperator = Literal["In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt"]
@@ -123,6 +123,10 @@ class LabelSelector(KubeModel):
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Whether the selector selects an object with these labels."""
         return self.compiled.matches(labels)
+
+
+SharedSelector = Annotated[LabelSelector | None, interned()]
+"""A field whose selector is parsed and compiled once, although a workload's objects repeat it."""
 
 
 @dataclass(frozen=True, slots=True)

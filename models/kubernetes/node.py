@@ -28,7 +28,7 @@ class NodeSpec(KubeModel):
     """The scheduling fields of a node's spec."""
 
     unschedulable: Bool = False
-    taints: tuple[Taint, ...] = ()
+    taints: Annotated[tuple[Taint, ...], interned()] = ()
     provider_id: str | None = None
 
 

@@ -7,7 +7,7 @@ from pydantic import BeforeValidator, Field
 
 from .affinity import Affinity
 from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, interned, shared
-from .label_selectors import LabelSelector
+from .label_selectors import SharedSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import AmountField
 from .queueing import Queueing
@@ -131,7 +131,7 @@ class TopologySpreadConstraint(KubeModel):
     max_skew: Int32
     topology_key: str
     when_unsatisfiable: WhenUnsatisfiable
-    label_selector: LabelSelector | None = None
+    label_selector: SharedSelector = None
     min_domains: Int32 | None = None
     node_affinity_policy: NodeInclusionPolicy = "Honor"
     node_taints_policy: NodeInclusionPolicy = "Ignore"

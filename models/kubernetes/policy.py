@@ -5,7 +5,7 @@ from typing import Annotated, Any
 from pydantic import Field, PlainValidator
 
 from .base import Int32, Int64, KubeModel, Timestamp, shared
-from .label_selectors import LabelSelector
+from .label_selectors import SharedSelector
 from .meta import Condition, KubeObject
 
 
@@ -27,7 +27,7 @@ class PodDisruptionBudgetSpec(KubeModel):
 
     min_available: IntOrText | None = None
     max_unavailable: IntOrText | None = None
-    selector: LabelSelector | None = None
+    selector: SharedSelector = None
     unhealthy_pod_eviction_policy: str | None = None
 
 
