@@ -12,7 +12,7 @@ Source: kube-scheduler 1.34.1 schedule_one.go.
 Pods (`i`) and nodes (`n`) are indices into the `Cluster`. N is the number of nodes, and K of feasible nodes.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal
 
@@ -341,9 +341,6 @@ def _pre_filter_ran(framework: "Framework", rejection: Status | None, plugin: st
 def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     """Apply a cycle's outcome: bind the pod, or nominate it and mark its victims as terminating.
 
-    Victims stay on their node for now. Those with a `min_priority_to_violate_pdb` (KEP-4664) use up a
-    disruption of their PDBs at once, because they go through the Eviction API.
-
     Pods of lower priority that were nominated to the node lose their nomination, unless all victims were
     already terminating.
 
@@ -369,8 +366,19 @@ def apply(state: "State", cycle: Cycle, pdb_tracker: PdbTracker) -> list[int]:
     cleared = [j for j in nominees if cluster.pods[j].priority < priority]
     for j in cleared:
         state.withdraw_nomination(j)
-    for j in newly_evicted:
-        state.mark_terminating(j)
-    pdb_tracker.charge(j for j in newly_evicted if cluster.pods[j].min_priority_to_violate_pdb is not None)
+    terminate(state, newly_evicted, pdb_tracker)
     state.nominate(cycle.pod, cycle.node)
     return cleared
+
+
+def terminate(state: "State", victims: Iterable[int], pdb_tracker: PdbTracker) -> None:
+    """Mark victims as terminating; they stay on their node for now.
+
+    Those with a `min_priority_to_violate_pdb` (KEP-4664) use up a disruption of their PDBs at once, because
+    they go through the Eviction API. The others are charged at the end of the pass.
+    """
+    for j in victims:
+        if not state.terminating[j]:
+            state.mark_terminating(j)
+            if state.cluster.pods[j].min_priority_to_violate_pdb is not None:
+                pdb_tracker.charge([j])

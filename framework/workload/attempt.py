@@ -1,55 +1,28 @@
 """Try a group in one placement (a candidate set of nodes), pod by pod and without backtracking.
 
-`place_members` runs the cycles of the group's pods (its *members*), and `try_placement` runs it on a copy of
-the state and judges the result. The *variant* is the version of the group algorithm (`variants`).
+`place_members` runs the cycles of the group's pods (its *members*), and `try_placement` judges the result.
+The *variant* is the version of the group algorithm (`variants`).
 
 Source: KEP-5732, "Pod-Level Filtering and Feasibility Check"; kube-scheduler schedule_one_podgroup.go
 (podGroupSchedulingDefaultAlgorithm).
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...models.errors import ExtensionError
-from ..cycle.cycle import Cycle, apply, find_node
+from ..cycle.cycle import Cycle, fill_in_details, find_node
 from ..cycle.runtime import framework_for
 from ..definitions.status import Status
 from .interfaces import PlacementState
-from .placement import Placement, PodGroupInfo
+from .placement import NOWHERE, Placement, PlacementAttempt, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
-    from ..index.cluster import Cluster
     from ..state.state import State
-
-
-@dataclass(frozen=True, slots=True, eq=False)
-class PlacementAttempt:
-    """The outcome of a group in a placement.
-
-    Attributes
-    ----------
-    placement : Placement
-    cycles : tuple of Cycle
-        The members that were tried, in order.
-    rejection_reason : str
-        Why the placement is not feasible; empty if it is.
-    error : bool
-        Whether a member's cycle ended in an error, which ends the group's cycle.
-    """
-
-    placement: Placement
-    cycles: tuple[Cycle, ...]
-    rejection_reason: str
-    error: bool = False
-
-    @property
-    def assignment(self) -> dict[int, int]:
-        """The node of each member that fits in the placement."""
-        return {cycle.pod: cycle.node for cycle in self.cycles if cycle.outcome == "bound"}
 
 
 def place_members(
@@ -58,41 +31,40 @@ def place_members(
     info: PodGroupInfo,
     placement: Placement,
     pdb_tracker: "PdbTracker",
+    *,
+    post_filter: bool = True,
 ) -> Iterator[Cycle]:
-    """Try the members one after another, and bind those that find a node in the placement.
+    """Try the members one after another, and assume those that find a node in the placement.
 
     Each cycle is yielded before it is applied, so that its reasons can still be read from the state. The loop
-    ends early once the remaining members cannot reach the required number.
+    may end early (`tries_all_members`). `post_filter` says whether the variant's PostFilter runs.
     """
-    cluster = variant.cluster
+    cluster, pdb_tracker = variant.cluster, pdb_tracker.trial()
     scheduled = len(info.scheduled)
-    remaining = len(info.pods)
-    failures: dict[int, tuple[int, Cycle]] = {}  # pod class -> (version of the state, its failed cycle)
-    for i in info.pods:
-        if scheduled + remaining < variant.needed(info):
+    # An equivalent pod fails in the same way as long as the state and its nominations are unchanged.
+    failures: dict[tuple[int, int, int], Cycle] = {}
+    for n_tried, i in enumerate(info.pods):
+        if not variant.tries_all_members and scheduled + len(info.pods) - n_tried < variant.needed(info):
             return
-        cycle = _repeated_failure(cluster, state, i, failures) or find_node(
-            framework_for(cluster, i), state, i, placement.nodes
-        )
-        yield cycle
+        key = cluster.pods[i].cls, state.version, state.nominations_version
+        if key in failures and i not in state.nominated:
+            yield replace(failures[key], pod=i)
+            continue
+        cycle = find_node(framework_for(cluster, i), state, i, placement.nodes)
+        if post_filter and cycle.node < 0 and not cycle.error:
+            variant.post_filter(state, info, cycle, pdb_tracker)
+        if placement.allocations and cycle.node >= 0 and scheduled == len(info.scheduled):
+            # The first member binds the placement's devices; later ones share them.
+            yield replace(cycle, allocations={**placement.allocations, **cycle.allocations})
+        else:
+            yield cycle
         if cycle.error:
             return
-        remaining -= 1
-        if cycle.outcome == "bound":
-            apply(state, cycle, pdb_tracker)
+        if cycle.node >= 0:
+            variant.assume(state, cycle)
             scheduled += 1
         elif i not in state.nominated:
-            failures[cluster.pods[i].cls] = state.version, cycle
-
-
-def _repeated_failure(
-    cluster: "Cluster", state: "State", i: int, failures: dict[int, tuple[int, Cycle]]
-) -> Cycle | None:
-    """Return the cycle of a pod like this one that has just failed, if nothing has changed since."""
-    version, cycle = failures.get(cluster.pods[i].cls, (0, None))
-    if cycle is None or version != state.version or i in state.nominated:
-        return None
-    return replace(cycle, pod=i)
+            failures[key] = cycle
 
 
 def try_placement(
@@ -101,30 +73,41 @@ def try_placement(
     info: PodGroupInfo,
     placement: Placement,
     pdb_tracker: "PdbTracker",
+    *,
+    post_filter: bool = True,
 ) -> PlacementAttempt:
-    """Try a group in a placement; the state is left as it was."""
-    trial = state.copy()
-    with assume_on_plugins(variant, trial, info, placement) as rejection:
+    """Try a group in a placement. Its members are taken back, but lost nominations are not restored."""
+    with assume_on_plugins(variant, state, info, placement) as rejection:
         if rejection:
-            return PlacementAttempt(placement, (), rejection)
-        cycles = _with_devices(place_members(variant, trial, info, placement, pdb_tracker), placement)
+            return PlacementAttempt(info, placement, (), rejection)
+        cycles = tuple(place_members(variant, state, info, placement, pdb_tracker, post_filter=post_filter))
+        placed = [cycle.pod for cycle in cycles if cycle.node >= 0]
+        for i in reversed(placed):
+            state.take_back(i)
     if cycles and cycles[-1].error:
         text = f"failed to schedule other pod from a pod group: {cycles[-1].error}"
-        return PlacementAttempt(placement, cycles, text, error=True)
-    placed = sum(cycle.outcome == "bound" for cycle in cycles)
-    rejection_reason = variant.why_infeasible(
-        info, len(info.scheduled) + placed, len(info.pods) - len(cycles)
-    )
-    return PlacementAttempt(placement, cycles, rejection_reason)
+        return PlacementAttempt(info, placement, cycles, text, error=True)
+    reason = variant.why_infeasible(info, len(info.scheduled) + len(placed), len(info.pods) - len(cycles))
+    return PlacementAttempt(info, placement, cycles, reason)
 
 
-def _with_devices(cycles: Iterable[Cycle], placement: Placement) -> tuple[Cycle, ...]:
-    """Attach the placement's device allocations to the first bound member; later ones share them."""
-    done = list(cycles)
-    first = next((k for k, cycle in enumerate(done) if cycle.outcome == "bound"), None)
-    if first is not None and placement.allocations:
-        done[first] = replace(done[first], allocations={**placement.allocations, **done[first].allocations})
-    return tuple(done)
+def replay_members(
+    variant: WorkloadCycleVariant, trial: "State", attempt: PlacementAttempt, pdb_tracker: "PdbTracker"
+) -> Iterator[tuple[Cycle, str]]:
+    """Repeat a PodGroup's attempt in `trial`; yield each member's cycle, with all details, and its message.
+
+    A pod's reasons can only be read from the state at its turn, hence the repetition.
+    """
+    if attempt.placement is NOWHERE:
+        return
+    messages: dict[object, str] = {}  # members with the same rejection share their filter result
+    with assume_on_plugins(variant, trial, attempt.info, attempt.placement) as rejection:
+        cycles = place_members(variant, trial, attempt.info, attempt.placement, pdb_tracker)
+        for cycle in () if rejection else cycles:
+            fill_in_details(framework_for(variant.cluster, cycle.pod), trial, cycle)
+            if cycle.result is None or cycle.result not in messages:
+                messages[cycle.result] = cycle.message(variant.cluster.n_nodes)
+            yield cycle, messages[cycle.result]
 
 
 @contextmanager

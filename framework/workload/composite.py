@@ -1,4 +1,4 @@
-"""Schedule a group hierarchy level by level and child by child, without backtracking.
+"""Find the best placement of a group, or of a hierarchy child by child, without backtracking.
 
 A CompositePodGroup is tried in each of its placements within its parent's. Its children are tried in order,
 and each keeps its assignment. An early child may therefore take capacity that a later one needs, even beyond
@@ -11,212 +11,164 @@ kube-scheduler schedule_one_podgroup.go (1.37).
 A *placement* is a candidate set of nodes for a group, such as one rack.
 """
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from ..cycle.cycle import Cycle, apply
 from ..definitions.status import Code, Status
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .attempt import PlacementAttempt, assume_on_plugins, try_placement
+from .attempt import assume_on_plugins, try_placement
 from .feasible import why_infeasible
-from .placement import Placement, PodGroupInfo, current_group_info
-from .placement_cycle import feasible_attempts, generate
-from .variants import Candidate, WorkloadCycleVariant
+from .placement import NOWHERE, Placement, PlacementAttempt, PodGroupInfo, current_group_info, whole_cluster
+from .prefilter import GroupCapacity
+from .variants import Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
     from ..state.state import State
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class SubtreeOutcome:
-    """The outcome of one node of a tree.
-
-    Attributes
-    ----------
-    info : PodGroupInfo
-    placement : Placement or None
-        The chosen placement, or the first one if none is feasible; None if there are no placements.
-    cycles : tuple of Cycle
-        Of a PodGroup: the members that were tried in that placement, in order.
-    children : tuple of SubtreeOutcome
-        Of a CompositePodGroup: the children that were tried in that placement, in order.
-    rejection_reason : str
-        Why the node is not feasible; empty if it is.
-    error : bool
-        Whether a member's cycle ended in an error, which ends the cycle of the tree.
-    hopeless : bool
-        Whether no eviction could make it feasible: members or groups are missing.
-    """
-
-    info: PodGroupInfo
-    placement: Placement | None
-    cycles: tuple[Cycle, ...] = ()
-    children: tuple["SubtreeOutcome", ...] = ()
-    rejection_reason: str = ""
-    error: bool = False
-    hopeless: bool = False
-
-    def accepted_cycles(self) -> Iterator[Cycle]:
-        """Yield the member cycles of the PodGroups that are feasible along with all ancestors up to here."""
-        if not self.rejection_reason:
-            yield from self.cycles
-            for child in self.children:
-                yield from child.accepted_cycles()
-
-    @property
-    def assignment(self) -> dict[int, int]:
-        """The node of each member that this subtree places."""
-        return {cycle.pod: cycle.node for cycle in self.accepted_cycles() if cycle.outcome == "bound"}
-
-
+@dataclass(frozen=True)
 class TreeWalk:
-    """Tries to place the subtrees of a group hierarchy, without changing the state.
+    """Tries to place a group or a group hierarchy, without changing the state.
 
     Parameters
     ----------
     variant : WorkloadCycleVariant
         The variant of the profile of the tree's pods.
+    root : PodGroupInfo
     pdb_tracker : PdbTracker
         The current state of the PDBs.
     evicted : collection of int
         Members that were placed and evicted.
+    real_state : State, optional
+        In preemption, the state with the victims. A single group's placements are generated in it.
     """
 
-    def __init__(
-        self, variant: WorkloadCycleVariant, pdb_tracker: "PdbTracker", evicted: Collection[int] = ()
-    ) -> None:
-        self._variant = variant
-        self._pdb_tracker = pdb_tracker
-        self._evicted = evicted
+    variant: WorkloadCycleVariant
+    root: PodGroupInfo
+    pdb_tracker: "PdbTracker"
+    evicted: Collection[int] = ()
+    real_state: "State | None" = None
 
-    def attempt(self, state: "State", group: Group, within: Placement) -> SubtreeOutcome:
-        """Try a group or composite group within the placement in which its parent is being tried."""
-        info = current_group_info(self._variant.cluster, state, group, self._evicted)
+    def run(self, state: "State") -> PlacementAttempt:
+        """Try the root in the whole cluster."""
+        if isinstance(self.root.group, Composite):
+            return self._subtree(state, self.root.group, whole_cluster(self.variant.cluster))
+        attempt = self._best(state, self.root, whole_cluster(self.variant.cluster), self.real_state or state)
+        return replace(attempt, hopeless=attempt.placement is NOWHERE)
+
+    def _subtree(self, state: "State", group: Group, within: Placement) -> PlacementAttempt:
+        """Try a group of a tree within the placement in which its parent is being tried."""
+        info = current_group_info(self.variant.cluster, state, group, self.evicted)
+        needed = self.variant.needed(info)
         if not isinstance(group, Composite) and not info.pods:
-            rejection_reason = why_infeasible(self._variant.needed(info), len(info.scheduled), 0)
-            return SubtreeOutcome(
-                info, None, rejection_reason=rejection_reason, hopeless=bool(rejection_reason)
-            )
-        placements = generate(self._variant, state, info, within)
-        if isinstance(placements, Status):
-            return SubtreeOutcome(
-                info, None, rejection_reason=placements.message, error=placements.code is Code.ERROR
-            )
-        self._variant.placement_counts["generated"] += len(placements)
-        if isinstance(group, Composite):
-            return self._composite(state, group, info, placements)
-        return self._pod_group(state, info, placements)
-
-    def _pod_group(
-        self, state: "State", info: PodGroupInfo, placements: Sequence[Placement]
-    ) -> SubtreeOutcome:
-        """Return a PodGroup's outcome in its best placement, or in the first one if none is feasible."""
-        attempts = feasible_attempts(self._variant, state, info, placements, self._pdb_tracker)
-        failed = next((each_attempt for each_attempt in attempts if each_attempt.error), None)
-        if failed is not None:
-            return SubtreeOutcome(
-                info, failed.placement, failed.cycles, rejection_reason=failed.rejection_reason, error=True
-            )
-        self._variant.placement_counts["feasible"] += len(attempts)
-        if attempts:
-            chosen = self._best(state, info, attempts)
-            return SubtreeOutcome(info, chosen.placement, chosen.cycles)
-        first = try_placement(self._variant, state, info, placements[0], self._pdb_tracker)
-        if first.error:
-            return SubtreeOutcome(
-                info, first.placement, first.cycles, rejection_reason=first.rejection_reason, error=True
-            )
-        needed = self._variant.needed(info)
+            reason = why_infeasible(needed, len(info.scheduled), 0)
+            return PlacementAttempt(info, rejection_reason=reason, hopeless=bool(reason))
+        attempt = self._best(state, info, within, state)
+        if isinstance(group, Composite) or attempt.error or attempt.placement is NOWHERE:
+            return attempt
         if len(info.scheduled) >= needed:  # the running members alone make the group feasible
-            return SubtreeOutcome(info, first.placement, first.cycles)
-        return SubtreeOutcome(
-            info,
-            first.placement,
-            first.cycles,
-            rejection_reason=self._with_placement_count(info, first.rejection_reason, len(placements)),
-            hopeless=len(info.scheduled) + len(info.pods) < needed,
-        )
+            return replace(attempt, rejection_reason="")
+        return replace(attempt, hopeless=len(info.scheduled) + len(info.pods) < needed)
 
     def _best(
-        self, state: "State", info: PodGroupInfo, attempts: Sequence[PlacementAttempt]
+        self, state: "State", info: PodGroupInfo, within: Placement, generating: "State"
     ) -> PlacementAttempt:
-        best = self._variant.choose(
-            state, info, [Candidate(each.placement, each.assignment) for each in attempts]
-        )
-        return next(each_attempt for each_attempt in attempts if each_attempt.placement is best.placement)
+        """Return a group's outcome in its best placement, or in the first one if none is feasible.
 
-    def _composite(
-        self, state: "State", item: Composite, info: PodGroupInfo, placements: Sequence[Placement]
-    ) -> SubtreeOutcome:
-        """Return a CompositePodGroup's outcome in its best placement, or in the first if none is feasible."""
-        max_feasible = self._variant.placements_to_score(placements)
-        candidates: list[Candidate] = []
-        outcomes: list[SubtreeOutcome] = []
-        for placement in placements:
-            scratch = state.copy()
-            with assume_on_plugins(self._variant, scratch, info, placement) as rejection:
-                if rejection:
-                    outcome = SubtreeOutcome(info, placement, rejection_reason=rejection)
-                else:
-                    outcome = self._in_placement(scratch, item, info, placement)
-            outcomes.append(outcome)
-            if outcome.error:
-                return outcome
-            if not outcome.rejection_reason:
-                candidates.append(Candidate(placement, outcome.assignment))
-                if len(candidates) >= max_feasible:
-                    break
-        self._variant.placement_counts["feasible"] += len(candidates)
-        if not candidates:
-            return replace(
-                outcomes[0],
-                rejection_reason=self._with_placement_count(
-                    info, outcomes[0].rejection_reason, len(placements)
-                ),
-            )
-        best = self._variant.choose(state, info, candidates)
-        return next(outcome for outcome in outcomes if outcome.placement is best.placement)
+        The placements are those of the state `generating`.
+        """
+        variant = self.variant
+        placements = variant.generate(generating, info, within.nodes)
+        if isinstance(placements, Status):
+            is_error = placements.code is Code.ERROR
+            return PlacementAttempt(info, rejection_reason=placements.message, error=is_error)
+        nominated = [state.nominated[i] for i in info.pods if i in state.nominated]
+        # The placement in which members are nominated comes first; the others keep their order.
+        placements = sorted(placements, key=lambda placement: not any(placement.nodes[n] for n in nominated))
+        attempts = self._promising_attempts(state, info, placements)
+        feasible = [attempts[k] for k in sorted(attempts) if attempts[k].feasible]
+        if self.real_state is None:
+            variant.placement_counts.update(generated=len(placements), feasible=len(feasible))
+        if feasible:
+            return variant.choose(state, info, feasible)
+        first = attempts.get(0) or self._try(state, info, placements[0])
+        reason = variant.no_placement_message(info, len(placements), first.rejection_reason)
+        return first if first.error else replace(first, rejection_reason=reason)
 
-    def _in_placement(
+    def _promising_attempts(
+        self, state: "State", info: PodGroupInfo, placements: Sequence[Placement]
+    ) -> dict[int, PlacementAttempt]:
+        """Try the placements that can win; return the attempts by position, or only an error, as the first.
+
+        Placements are tried in descending order of an upper bound on their rank (higher is better). One whose
+        bound cannot beat the best rank so far is skipped, as is one with too little free capacity.
+        """
+        variant = self.variant
+        to_score = variant.placements_to_score(placements)
+        capacity = GroupCapacity(variant.cluster, state, info)
+        needed = 0 if isinstance(info.group, Composite) else variant.needed(info) - len(info.scheduled)
+        promising = [
+            (variant.rank_bound(state, info, placement), k)
+            for k, placement in enumerate(placements)
+            if not capacity.too_small(placement, needed)
+        ]
+        attempts: dict[int, PlacementAttempt] = {}
+        # (rank, negated position), so that the earlier of two placements with equal rank is better.
+        best: tuple[Rank, int] = (), 0
+        for rank_bound, k in sorted(promising, key=lambda entry: entry[0], reverse=True):
+            if not to_score or (rank_bound, -k) < best:
+                continue
+            attempt = self._try(state, info, placements[k])
+            if attempt.error:
+                return {0: attempt}
+            if attempt.feasible or k == 0:  # only the first failure is reported
+                attempts[k] = attempt
+            if attempt.feasible:
+                to_score -= 1
+                best = max(best, (variant.rank(state, info, attempt), -k))
+        return attempts
+
+    def _try(self, state: "State", info: PodGroupInfo, placement: Placement) -> PlacementAttempt:
+        scratch = state.copy()
+        if not isinstance(info.group, Composite):
+            return try_placement(self.variant, scratch, info, placement, self.pdb_tracker)
+        with assume_on_plugins(self.variant, scratch, info, placement) as rejection:
+            if rejection:
+                return PlacementAttempt(info, placement, (), rejection)
+            return self._try_children(scratch, info.group, info, placement)
+
+    def _try_children(
         self, scratch: "State", item: Composite, info: PodGroupInfo, placement: Placement
-    ) -> SubtreeOutcome:
+    ) -> PlacementAttempt:
         """Try the children of a node in order, each on top of the earlier children's placements."""
-        children: list[SubtreeOutcome] = []
+        children: list[PlacementAttempt] = []
         scheduled = 0
-        n_hopeless = 0
         for child in item.children:
             n_untried = len(item.children) - len(children)
             if scheduled + n_untried < item.needed_groups:
                 break
-            outcome = self.attempt(scratch, child, placement)
-            children.append(outcome)
-            if outcome.error:
-                text = f"composite pod group evaluation failed due to child error: {outcome.rejection_reason}"
-                return SubtreeOutcome(
-                    info, placement, children=tuple(children), rejection_reason=text, error=True
-                )
-            if outcome.rejection_reason:
-                if outcome.hopeless:
-                    n_hopeless += 1
-                continue
-            scheduled += 1
-            for cycle in outcome.accepted_cycles():
-                if cycle.outcome == "bound":
-                    apply(scratch, cycle, self._pdb_tracker)
-        return SubtreeOutcome(
+            attempt = self._subtree(scratch, child, placement)
+            children.append(attempt)
+            if attempt.error:
+                text = f"composite pod group evaluation failed due to child error: {attempt.rejection_reason}"
+                return PlacementAttempt(info, placement, (), text, error=True, children=tuple(children))
+            scheduled += attempt.feasible
+            assume_accepted(self.variant, scratch, attempt)
+        return PlacementAttempt(
             info,
             placement,
+            tuple(cycle for each in children if each.feasible for cycle in each.cycles),
+            why_infeasible(item.needed_groups, scheduled, len(item.children) - len(children)),
+            hopeless=len(item.children) - sum(each.hopeless for each in children) < item.needed_groups,
             children=tuple(children),
-            rejection_reason=why_infeasible(
-                item.needed_groups, scheduled, len(item.children) - len(children)
-            ),
-            hopeless=len(item.children) - n_hopeless < item.needed_groups,
         )
 
-    def _with_placement_count(self, info: PodGroupInfo, rejection_reason: str, placements: int) -> str:
-        if not self._variant.counts_placements(info):
-            return rejection_reason
-        return f"0/{placements} placements are available, first placement status: {rejection_reason}"
+
+def assume_accepted(variant: WorkloadCycleVariant, trial: "State", attempt: PlacementAttempt) -> None:
+    """Place the members of a subtree if it is feasible."""
+    for cycle in attempt.cycles if attempt.feasible else ():
+        if cycle.outcome == "bound":
+            variant.assume(trial, cycle)

@@ -11,13 +11,12 @@ from typing import TYPE_CHECKING
 
 from ..rules.composites import Composite
 from ..rules.groups import Group
-from .composite_cycle import schedule_tree
 from .outcome import GroupCycle
 from .placement import current_group_info
-from .placement_cycle import PlacedCycle, place_group
+from .placement_cycle import place_group
 from .v1_36.cycle import try_group
 from .v1_36.variant import V1_36
-from .variant_selection import variant_for
+from .variant_selection import variant_for, variant_of_trees
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
@@ -47,14 +46,11 @@ def schedule_group(
     GroupCycle or None
         None if no member is left to be placed, or if evictions left too few members for PreEnqueue.
     """
-    if isinstance(group, Composite):
-        return schedule_tree(cluster, state, group, pdb_tracker, evicted)
     info = current_group_info(cluster, state, group, evicted)
-    if not info.pods or not info.enough_known:
+    is_tree = isinstance(group, Composite)
+    if not info.pods or not (is_tree or info.enough_known):
         return None
-    variant = variant_for(cluster, info.pods[0])
-    if group.waiting_reason is not None:
-        return PlacedCycle(variant, info, group.waiting_reason, error=True)
-    if isinstance(variant, V1_36):
+    variant = variant_of_trees(cluster, info.pods[0]) if is_tree else variant_for(cluster, info.pods[0])
+    if isinstance(variant, V1_36) and group.waiting_reason is None:
         return try_group(variant, state, info, pdb_tracker)
-    return place_group(variant, state, info, pdb_tracker)
+    return place_group(variant, state, info, pdb_tracker, evicted)

@@ -6,11 +6,14 @@ traces and explanations report it. A *placement* is a candidate set of nodes for
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from itertools import compress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..cycle.cycle import Cycle, apply
-from .placement import PodGroupInfo
+from ..rules.composites import Composite
+from ..rules.groups import Group
+from .placement import PlacementAttempt, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
@@ -49,7 +52,8 @@ class GroupCycle(ABC):
     Attributes
     ----------
     variant : WorkloadCycleVariant
-    info : PodGroupInfo
+    attempt : PlacementAttempt
+        The attempt in the chosen placement, or in the first if none is feasible.
     rejection_reason : str
         Why no member is placed; empty if members are bound.
     error : bool
@@ -57,9 +61,14 @@ class GroupCycle(ABC):
     """
 
     variant: WorkloadCycleVariant
-    info: PodGroupInfo
+    attempt: PlacementAttempt
     rejection_reason: str
-    error: bool
+    error: bool = False
+
+    @property
+    def info(self) -> PodGroupInfo:
+        """The group."""
+        return self.attempt.info
 
     @property
     def placed(self) -> bool:
@@ -70,11 +79,6 @@ class GroupCycle(ABC):
     def constrained(self) -> bool:
         """Whether placements were made for a topology constraint."""
         return bool(self.info.group.topology_keys)
-
-    @property
-    @abstractmethod
-    def placement(self) -> str | None:
-        """The name of the placement in which the members' cycles are reported, or None."""
 
     @abstractmethod
     def evictions(self) -> Iterator[tuple[int, int]]:
@@ -88,13 +92,40 @@ class GroupCycle(ABC):
         ran, and is not changed.
         """
 
-    def member_outcome(
-        self, member_cycle: Cycle, message: str, *, has_group_message: bool = False
-    ) -> MemberOutcome:
-        """Return the outcome for a member of the group itself."""
-        return MemberOutcome(
-            member_cycle, message, self.info.group.key, self.placement or "", has_group_message
-        )
+    def _after_error(self, cycle: Cycle) -> tuple[Cycle, str]:
+        """Fail a member after an error; return its cycle, and the group's message unless it is the cause."""
+        text = cycle.error or self.rejection_reason
+        failed = replace(cycle, outcome="unschedulable", node=-1, error=text, keeps_nomination=False)
+        return failed, "" if cycle.error else text
+
+    def _summary(
+        self, placements: list[dict[str, Any]], *, is_chosen: bool, is_waiting: bool
+    ) -> dict[str, Any]:
+        """Return the fields that every variant's trace entry has; `is_chosen` is about `attempt`."""
+        document: dict[str, Any] = {
+            kind_field(self.info.group): self.info.group.key,
+            "pods": [self.variant.cluster.pods[i].key for i in self.info.pods],
+            "placements": placements,
+            "placement": self.attempt.placement.name if is_chosen else None,
+            "result": "scheduled",
+        }
+        if not self.placed:
+            failure = "error" if self.error else "unschedulable"
+            document["result"] = "waitingOnPreemption" if is_waiting else failure
+            document["reason"] = "SchedulerError" if self.error else "Unschedulable"
+            document["message"] = self.rejection_reason
+        return document
+
+    def _describe_attempt(self, attempt: PlacementAttempt, cycles: Sequence[Cycle]) -> dict[str, Any]:
+        pods, names = self.variant.cluster.pods, self.variant.cluster.node_names
+        return {
+            "name": attempt.placement.name,
+            "nodes": list(compress(names, attempt.placement.nodes)),
+            "status": attempt.status,
+            "members": [
+                {"pod": pods[c.pod].key, "node": names[c.node] if c.node >= 0 else None} for c in cycles
+            ],
+        }
 
     @abstractmethod
     def outcomes(self) -> Sequence[Cycle]:
@@ -107,3 +138,8 @@ class GroupCycle(ABC):
     def apply_to(self, state: "State", pdb_tracker: "PdbTracker") -> Mapping[int, Sequence[int]]:
         """Apply the outcome; return the pods that lost a nomination, by the member that displaced them."""
         return {member_cycle.pod: apply(state, member_cycle, pdb_tracker) for member_cycle in self.outcomes()}
+
+
+def kind_field(group: Group) -> str:
+    """Return the field that names a group in a trace."""
+    return "compositePodGroup" if isinstance(group, Composite) else "podGroup"

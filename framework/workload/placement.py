@@ -5,8 +5,11 @@ Source: KEP-5732, "Data Structures".
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+import numpy as np
+
+from ..cycle.cycle import Cycle
 from ..definitions.arrays import Bools
 from ..dra.allocation import Allocation
 from ..rules.groups import Group
@@ -62,6 +65,61 @@ class PodGroupInfo:
     scheduled: tuple[int, ...]
     pod_sets: tuple[tuple[int, ...], ...]
     enough_known: bool = True
+
+
+NOWHERE: Final = Placement("", np.zeros(0, dtype=np.bool_))
+"""The placement of a group for which none was generated."""
+
+
+def whole_cluster(cluster: "Cluster") -> Placement:
+    """Return the placement of all nodes."""
+    return Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class PlacementAttempt:
+    """The outcome of a PodGroup or CompositePodGroup in a placement.
+
+    Attributes
+    ----------
+    info : PodGroupInfo
+    placement : Placement
+    cycles : tuple of Cycle
+        The members that were tried, in order. A CompositePodGroup has those of its feasible children.
+    rejection_reason : str
+        Why the placement is not feasible; empty if it is.
+    error : bool
+        Whether a member's cycle ended in an error, which ends the cycle of the group or tree.
+    hopeless : bool
+        Whether no eviction could make it feasible: members, groups or placements are missing.
+    children : tuple of PlacementAttempt
+        Of a CompositePodGroup: the children that were tried, in order.
+    """
+
+    info: PodGroupInfo
+    placement: Placement = NOWHERE
+    cycles: tuple[Cycle, ...] = ()
+    rejection_reason: str = ""
+    error: bool = False
+    hopeless: bool = False
+    children: tuple["PlacementAttempt", ...] = ()
+
+    @property
+    def assignment(self) -> dict[int, int]:
+        """The node of each member that fits in the placement."""
+        return {cycle.pod: cycle.node for cycle in self.cycles if cycle.outcome != "unschedulable"}
+
+    @property
+    def feasible(self) -> bool:
+        """Whether the group fits in the placement, now or once its members' victims have left."""
+        return not self.rejection_reason
+
+    @property
+    def status(self) -> str:
+        """The outcome in upstream's spelling."""
+        if not self.feasible:
+            return "Error" if self.error else "Unschedulable"
+        return "Waiting" if any(cycle.outcome == "nominated" for cycle in self.cycles) else "Success"
 
 
 def current_group_info(

@@ -6,19 +6,20 @@ KEP-5732, "Scheduler Plugins" and "Basic Policy Extension".
 A *pod set* is a set of equivalent members, and a *placement* a candidate set of nodes for the group.
 """
 
-from typing import TYPE_CHECKING, Any, ClassVar
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, ClassVar
 
 import numpy as np
 
 from ..cycle.runtime import framework_for
 from ..definitions import names
+from ..definitions.arrays import Ints
 from ..plugins.node_resources_fit import resource_demand
+from ..state.nominations import NominatedUsage
 from .interfaces import PlacementScorer
 from .placement import Assignment, Placement, PodGroupInfo
 
 if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -48,25 +49,30 @@ def pods_fitting(
     """
     sample_pod = max(info.pod_sets, key=len)[0]
     nodes = np.flatnonzero(placement.nodes & framework_for(cluster, sample_pod).static_mask(sample_pod))
-    position_of = {int(n): k for k, n in enumerate(nodes)}
-    assigned_usage: NDArray[Any] = np.zeros((len(cluster.resources), len(nodes)), dtype=cluster.dtype)
-    n_assigned = np.zeros(len(nodes), dtype=np.int64)
-    for i, n in assignment.items():
-        k = position_of.get(n)
-        if k is not None:
-            assigned_usage[:, k] += cluster.usage[i]
-            n_assigned[k] += 1
     demand = resource_demand(cluster, sample_pod)
-    n_fitting = cluster.allowed_pods[nodes] - state.pod_count[nodes] - n_assigned
     if demand is None:
         # The profile does not filter by resources, so a node could take any number of pods. Each one counts
         # for all unassigned members, which keeps the sum finite and still favours placements with more nodes.
-        n_fitting = np.full(len(nodes), len(info.pods) - len(assignment), dtype=np.int64)
-    for r, amount in enumerate(demand or ()):
+        return len(assignment) + len(nodes) * (len(info.pods) - len(assignment))
+    assigned = NominatedUsage(np.zeros_like(state.requested), np.zeros_like(state.pod_count))
+    for i, n in assignment.items():
+        assigned.change(n, cluster.usage[i], 1)
+    return len(assignment) + int(copies_fitting(state, demand, nodes, assigned).sum())
+
+
+def copies_fitting(
+    state: "State", demand: Sequence[int], nodes: Ints, reserved: NominatedUsage | None = None
+) -> Ints:
+    """Return how many pods with a demand fit on each of some nodes, beside the `reserved` capacity."""
+    n_fitting = state.cluster.allowed_pods[nodes] - state.pod_count[nodes]
+    free = state.cluster.allocatable[:, nodes] - state.requested[:, nodes]
+    if reserved is not None:
+        n_fitting -= reserved.count[nodes]
+        free -= reserved.usage[:, nodes]
+    for r, amount in enumerate(demand):
         if amount > 0:
-            free = cluster.allocatable[r, nodes] - state.requested[r, nodes] - assigned_usage[r]
-            n_fitting = np.minimum(n_fitting, free // amount)
-    return len(assignment) + int(np.maximum(n_fitting, 0).sum())
+            n_fitting = np.minimum(n_fitting, free[r] // amount)
+    return np.asarray(np.maximum(n_fitting, 0), dtype=np.int64)
 
 
 def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placement: Placement) -> int:

@@ -12,14 +12,14 @@ To *reprieve* a pod is to put it back, so that it is not evicted. A *budget* is 
 Source: KEP-5710; kube-scheduler plugins/defaultpreemption (PodGroupPostFilter).
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ..cycle.cycle import apply, find_node
-from ..cycle.group_victims import units_of
+from ..cycle.cycle import find_node
+from ..cycle.group_victims import VictimUnit, units_of
 from ..cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     NO_EVICTIONS,
@@ -32,6 +32,8 @@ from ..cycle.preemption import (
 from ..cycle.reprieve_order import protected, violating
 from ..cycle.runtime import framework_for
 from ..index.affinity import PodTerms
+from ..rules.composites import Composite
+from ..rules.groups import Group
 from ..rules.queue_preemption import preempts_by_priority
 from ..rules.spread import hard_constraints
 from .placement import Assignment, PodGroupInfo
@@ -68,22 +70,12 @@ class GroupPreemption:
     victims_of: Mapping[int, tuple[int, ...]]
 
 
-def has_plugin(variant: WorkloadCycleVariant, info: PodGroupInfo) -> bool:
-    """Whether preemption is enabled in the profile of a group's pods."""
-    return variant.cluster.profile(info.pods[0]).preempts_for_groups
-
-
-def _never_in_other_domain(j: int, assignment: Assignment) -> bool:
-    return False
-
-
 def find_victims(
     variant: WorkloadCycleVariant,
     state: "State",
     info: PodGroupInfo,
     pdb_tracker: "PdbTracker",
     place: Callable[["State"], Assignment],
-    in_other_domain: Callable[[int, Assignment], bool] = _never_in_other_domain,
 ) -> GroupPreemption | str:
     """Search for victims; return upstream's message if preemption cannot help.
 
@@ -93,13 +85,13 @@ def find_victims(
         As for `placement_cycle.place_group`.
     place : callable
         Given a state without the potential victims, returns the node of each member that fits.
-    in_other_domain : callable
-        Whether a running pod must leave because it is in another domain than its group's new members.
     """
     cluster, pods = variant.cluster, variant.cluster.pods
-    if not has_plugin(variant, info):
+    if not cluster.profile(info.pods[0]).preempts_for_groups:
         return NO_PLUGIN
-    if ineligible := _why_ineligible(cluster, state, info):
+    if not all(pods[i].preempts for i in info.pods):
+        return f"pod group preemption: {POLICY_NEVER_MESSAGE}"
+    if ineligible := why_evictions_are_ruled_out(cluster, state, info):
         return f"pod group preemption: {ineligible}"
 
     priority = min(pods[i].priority for i in info.pods)
@@ -107,43 +99,29 @@ def find_victims(
     lower_priority_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
     if not lower_priority_units:
         return f"pod group preemption: {NO_VICTIMS.message}"
-    protected_pods = protected(
-        cluster, state, [j for unit in lower_priority_units for j in unit.pods], priority, pdb_tracker
-    )
-    evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
-    trial = state.copy()
-    removed = [j for unit in evictable for j in unit.pods]
-    remove_for_trial(trial, removed)
-    assignment = place(trial)
+    run = ClusterDryRun(state, state.copy(), lower_priority_units, priority, pdb_tracker)
+    assignment = place(run.trial)
     if not assignment:
-        # To choose the message, test whether the group would fit without the protected pods, too.
-        for unit in lower_priority_units:
-            if not protected_pods.isdisjoint(unit.pods):
-                remove_for_trial(trial, unit.pods)
-        helpful = bool(protected_pods) and bool(place(trial))
-        why = protected_victims_status(cluster, protected_pods) if helpful else NOT_HELPFUL
-        return f"pod group preemption: {why.message}"
+        return f"pod group preemption: {run.why_protected(lambda: place(run.trial)) or NOT_HELPFUL.message}"
+    removed = [j for unit in run.units for j in unit.pods]
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
-    reprieve = _Reprieve(variant, state, trial, assignment, pdb_tracker)
-    evicted: set[int] = set()
-    # `units_of` returns the most important first, and both lists keep that order.
-    violating_units = [unit for unit in evictable if not violating_pods.isdisjoint(unit.pods)]
-    other_units = [unit for unit in evictable if violating_pods.isdisjoint(unit.pods)]
-    for unit in (*violating_units, *other_units):
-        if any(in_other_domain(j, assignment) for j in unit.pods) or not reprieve.try_reprieve(unit.pods):
-            evicted.update(unit.pods)
-    victims = tuple(j for j in removed if j in evicted)
+    are_members_local = all(_is_local(cluster, i) for i in assignment)
+
+    def may_stay(unit: VictimUnit) -> bool:
+        if any(_is_in_other_domain(cluster, state, info.group, j, assignment) for j in unit.pods):
+            return False
+        # If all filters are node-local, only the members on the unit's nodes need another check.
+        nodes = {int(state.node_of[j]) for j in unit.pods}
+        only_same_node = are_members_local and all(pods[j].terms == PodTerms() for j in unit.pods)
+        members = {i: n for i, n in assignment.items() if n in nodes or not only_same_node}
+        return _all_pass(variant, run.trial, members)
+
+    violating_units = {k for k, unit in enumerate(run.units) if not violating_pods.isdisjoint(unit.pods)}
+    victims = run.reprieve(violating_units, may_stay)
     if not pdb_tracker.within_limits(victims):
         return f"pod group preemption: {EVICTION_LIMIT_MESSAGE}"
     victims_of = _victims_by_member(state, assignment, victims)
-    return GroupPreemption(assignment, victims, violating_pods & evicted, victims_of)
-
-
-def _why_ineligible(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
-    """Return why a group may not preempt; empty if it may."""
-    if not all(cluster.pods[i].preempts for i in info.pods):
-        return POLICY_NEVER_MESSAGE
-    return why_evictions_are_ruled_out(cluster, state, info)
+    return GroupPreemption(assignment, victims, violating_pods.intersection(victims), victims_of)
 
 
 def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
@@ -158,70 +136,82 @@ def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGro
     return ""
 
 
-def remove_for_trial(trial: "State", pods: Iterable[int]) -> None:
-    """Remove potential victims. Their devices stay allocated, because upstream's dry runs free none."""
-    for j in pods:
-        trial.remove(j, devices=False)
+class ClusterDryRun:
+    """The state `trial`, a copy of `state` from which the evictable ones of some units are removed.
 
-
-class _Reprieve:
-    """Puts pods and whole groups back one by one, as long as every member still passes on its node."""
+    `lower` lists the units below the preemptor's `priority`, most important first, and `units` those removed.
+    """
 
     def __init__(
         self,
-        variant: WorkloadCycleVariant,
         state: "State",
         trial: "State",
-        assignment: Mapping[int, int],
+        lower: Sequence[VictimUnit],
+        priority: int,
         pdb_tracker: "PdbTracker",
     ) -> None:
-        self._cluster = variant.cluster
-        self._pdb_tracker = pdb_tracker
-        self._state = state
-        self._trial = trial
-        self._members = assignment
-        self._all_members_are_local = all(self._is_local(i) for i in assignment)
+        self._state, self.trial = state, trial
+        self._pods = [j for unit in lower for j in unit.pods]
+        self.protected_pods = protected(state.cluster, state, self._pods, priority, pdb_tracker)
+        self.units = [unit for unit in lower if self.protected_pods.isdisjoint(unit.pods)]
+        self._remove(j for unit in self.units for j in unit.pods)
 
-    def _is_local(self, i: int) -> bool:
-        """Whether the filters for pod i depend only on the pods of its own node."""
-        spec = self._cluster.pods[i].pod.spec
-        has_affinity = self._cluster.pods[i].terms != PodTerms()
-        return not (
-            hard_constraints(self._cluster, i) or spec.volumes or spec.resource_claims or has_affinity
-        )
-
-    def try_reprieve(self, pods: Sequence[int]) -> bool:
-        """Reprieve pods that stay or leave together, if all members still fit."""
-        nodes = {int(self._state.node_of[j]) for j in pods}
-        # If all filters are node-local, only the members on the reprieved pods' nodes need another check.
-        only_same_node = self._all_members_are_local and all(
-            self._cluster.pods[j].terms == PodTerms() for j in pods
-        )
-        concerned = [i for i, n in self._members.items() if n in nodes or not only_same_node]
+    def _remove(self, pods: Iterable[int]) -> None:
         for j in pods:
-            self._trial.place(j, int(self._state.node_of[j]))
-            if self._state.terminating[j]:
-                self._trial.mark_terminating(j)
-        if self._all_pass(concerned):
-            return True
-        remove_for_trial(self._trial, pods)
-        return False
+            self.trial.remove(j, devices=False)  # upstream's dry runs free no device
 
-    def _all_pass(self, members: list[int]) -> bool:
-        """Whether the members pass on their assigned nodes if placed in order; the trial is restored."""
-        trial = self._trial
-        placed: list[int] = []
-        for i in members:
-            only = np.zeros(self._cluster.n_nodes, dtype=np.bool_)
-            only[self._members[i]] = True
-            cycle = find_node(framework_for(self._cluster, i), trial, i, only)
-            if cycle.outcome != "bound":
-                break
-            apply(trial, cycle, self._pdb_tracker)
-            placed.append(i)
-        for i in reversed(placed):
-            trial.take_back(i)  # unlike `remove_for_trial`, this also frees the devices that it was given
-        return len(placed) == len(members)
+    def why_protected(self, fits: Callable[[], object]) -> str:
+        """Remove the protected pods, too. Return the message that blames them if the group then fits."""
+        self._remove(j for j in self._pods if self.trial.node_of[j] >= 0)
+        if self.protected_pods and fits():
+            return protected_victims_status(self.trial.cluster, self.protected_pods).message
+        return ""
+
+    def reprieve(self, first: Container[int], may_stay: Callable[[VictimUnit], bool]) -> tuple[int, ...]:
+        """Put back the units, starting with the positions `first`; return the pods that may not stay."""
+        for _, unit in sorted(enumerate(self.units), key=lambda item: item[0] not in first):
+            for j in unit.pods:
+                self.trial.place(j, int(self._state.node_of[j]))
+                if self._state.terminating[j]:
+                    self.trial.mark_terminating(j)
+            if not may_stay(unit):
+                self._remove(unit.pods)
+        return tuple(j for j in self._pods if self.trial.node_of[j] < 0)
+
+
+def _is_local(cluster: "Cluster", i: int) -> bool:
+    """Whether the filters for pod i depend only on the pods of its own node."""
+    spec = cluster.pods[i].pod.spec
+    has_affinity = cluster.pods[i].terms != PodTerms()
+    return not (hard_constraints(cluster, i) or spec.volumes or spec.resource_claims or has_affinity)
+
+
+def _all_pass(variant: WorkloadCycleVariant, trial: "State", members: Assignment) -> bool:
+    """Whether the members pass on their assigned nodes if placed in order; the trial is restored."""
+    placed: list[int] = []
+    for i, n in members.items():
+        cycle = find_node(framework_for(trial.cluster, i), trial, i, np.arange(trial.cluster.n_nodes) == n)
+        if cycle.outcome != "bound":
+            break
+        variant.assume(trial, cycle)
+        placed.append(i)
+    for i in reversed(placed):
+        trial.take_back(i)  # this also frees the devices that it was given
+    return len(placed) == len(members)
+
+
+def _is_in_other_domain(
+    cluster: "Cluster", state: "State", root: Group, j: int, assignment: Assignment
+) -> bool:
+    """Whether a tree's member runs in another domain than the new members of a group that it is below."""
+    for group in (*root.leaves(), *root.composites_in_subtree()) if isinstance(root, Composite) else ():
+        if j in group.members:
+            for key in group.topology_keys:
+                ids = cluster.domains(key).ids
+                domain = ids[state.node_of[j]]
+                if any(ids[n] != domain for i, n in assignment.items() if i in group.members):
+                    return True
+    return False
 
 
 def _victims_by_member(

@@ -25,6 +25,7 @@ from ..dra.pod_claims import UnusableClaimError
 from ..index.caches import Dependency, cached
 from ..plugins.node_resources_fit import resource_demand
 from .placement import Placement, PodGroupInfo
+from .pod_count import copies_fitting
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -116,18 +117,15 @@ class GroupCapacity:
         possible = np.zeros(cluster.n_nodes, dtype=np.bool_)
         for pod_set in self._info.pod_sets:
             possible |= framework_for(cluster, pod_set[0]).static_mask(pod_set[0])
-        n_fitting = np.where(possible, cluster.allowed_pods - state.pod_count, 0)
-        if not self._needs_pod_slots:
-            n_fitting = np.where(possible, len(self._info.pods), 0)
-        for r in self._node_resources:
-            minimum = min(demand[r] for demand in self._demands)
-            if minimum > 0:
-                n_fitting = np.minimum(n_fitting, (cluster.allocatable[r] - state.requested[r]) // minimum)
-        if self._devices_per_member:
-            free = free_devices(cluster, state)
-            if free is not None:
-                n_fitting = np.minimum(n_fitting, free // self._devices_per_member)
-        return np.maximum(n_fitting, 0).astype(np.int64)
+        n_fitting: Ints = np.where(possible, len(self._info.pods), 0)
+        if all(resource_demand(cluster, i) is not None for i in self._info.pods):
+            by_resource = enumerate(zip(*self._demands, strict=True))
+            smallest = [min(amounts) if r in self._node_resources else 0 for r, amounts in by_resource]
+            n_fitting[possible] = copies_fitting(state, smallest, np.flatnonzero(possible))
+        devices = devices_needed(cluster, state, self._info)
+        if devices and (free := free_devices(cluster, state)) is not None:
+            n_fitting = np.minimum(n_fitting, free // devices)
+        return n_fitting
 
     @cached_property
     def _node_resources(self) -> list[int]:
@@ -140,15 +138,6 @@ class GroupCapacity:
         """The free capacity that each member needs, by resource; none if its profile ignores resources."""
         nothing = (0,) * len(self._cluster.resources)
         return [resource_demand(self._cluster, i) or nothing for i in self._info.pods]
-
-    @cached_property
-    def _needs_pod_slots(self) -> bool:
-        """Whether every member needs a pod slot."""
-        return all(resource_demand(self._cluster, i) is not None for i in self._info.pods)
-
-    @cached_property
-    def _devices_per_member(self) -> int:
-        return devices_needed(self._cluster, self._state, self._info)
 
     def too_small(self, placement: Placement, needed: int) -> bool:
         """Whether a placement cannot take this many more members."""

@@ -9,9 +9,9 @@ from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
 from ..rules.groups import Group
-from .placement import Placement, PodGroupInfo
+from .placement import Placement, PlacementAttempt, PodGroupInfo
 from .pod_count import max_fitting, pods_fitting
-from .variants import NOT_WHOLE, Candidate, Rank, WorkloadCycleVariant
+from .variants import NOT_WHOLE, Rank, WorkloadCycleVariant
 
 if TYPE_CHECKING:
     from ..state.state import State
@@ -35,9 +35,9 @@ class Proposal(WorkloadCycleVariant):
         """Return `minCount`, or the number of all members if the group is no gang."""
         return info.group.min_count or len(info.scheduled) + len(info.pods)
 
-    def placements_to_score(self, placements: Sequence[Placement]) -> int:
-        """Return the number of placements, because all are scored."""
-        return len(placements)
+    def counts_placements(self, info: PodGroupInfo) -> bool:
+        """Whether the group has a topology constraint."""
+        return bool(info.group.topology_keys)
 
     def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
         """Return why a placement is infeasible; empty if it is feasible. A gang follows the base class."""
@@ -45,7 +45,9 @@ class Proposal(WorkloadCycleVariant):
             return "" if scheduled == self.needed(info) else NOT_WHOLE
         return super().why_infeasible(info, scheduled, remaining)
 
-    def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
+    def choose(
+        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+    ) -> PlacementAttempt:
         """Return the candidate with the highest `rank`; the first, which has the smallest name, on ties."""
         totals = self.totals(state, info, candidates)  # normalised together, unlike in `rank`
         ranks = [
@@ -64,7 +66,7 @@ class Proposal(WorkloadCycleVariant):
             total += scorer.weight * scorer.highest_score(state, info, placement)
         return len(info.pods), desired_met, total
 
-    def rank(self, state: "State", info: PodGroupInfo, candidate: Candidate) -> Rank:
+    def rank(self, state: "State", info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
         """Rank by the members placed, the desired members that fit, and the total score."""
         placement, assignment = candidate.placement, candidate.assignment
         desired_met = 0

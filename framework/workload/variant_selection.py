@@ -28,26 +28,18 @@ if TYPE_CHECKING:
 def variant_for(cluster: "Cluster", i: int) -> WorkloadCycleVariant:
     """Return the workload cycle variant of pod i's profile."""
     scheduler = cluster.pods[i].scheduler
-    return _make(cluster, scheduler)
+    chosen = cluster.profiles[scheduler].workload_cycle
+    if chosen is workload_cycles.PROPOSAL:
+        return _proposal(cluster, scheduler)
+    if chosen is workload_cycles.V1_36:
+        return V1_36(cluster, _scorers(cluster, scheduler))
+    return variant_of_trees(cluster, i)
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].scheduler)
 def variant_of_trees(cluster: "Cluster", i: int) -> V1_37:
     """Return the variant that schedules pod i's tree of groups; only 1.37 supports trees."""
     scheduler = cluster.pods[i].scheduler
-    return _v1_37(cluster, scheduler)
-
-
-def _make(cluster: "Cluster", scheduler: str) -> WorkloadCycleVariant:
-    chosen = cluster.profiles[scheduler].workload_cycle
-    if chosen is workload_cycles.PROPOSAL:
-        return _proposal(cluster, scheduler)
-    if chosen is workload_cycles.V1_36:
-        return V1_36(cluster, _scorers(cluster, scheduler))
-    return _v1_37(cluster, scheduler)
-
-
-def _v1_37(cluster: "Cluster", scheduler: str) -> V1_37:
     return V1_37(cluster, _scorers(cluster, scheduler), _percentage(cluster, scheduler))
 
 

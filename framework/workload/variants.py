@@ -9,10 +9,9 @@ and an *assignment* maps members to nodes in it.
 Sources: KEP-5732; kube-scheduler schedule_one_podgroup.go (1.36 and later).
 """
 
-from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from math import inf, isnan
 from numbers import Real
 from typing import TYPE_CHECKING, ClassVar
@@ -20,6 +19,7 @@ from typing import TYPE_CHECKING, ClassVar
 import numpy as np
 
 from ...models.errors import ExtensionError
+from ..cycle.cycle import Cycle
 from ..definitions.arrays import Bools
 from ..definitions.status import Code, Status
 from ..rules.groups import Group
@@ -31,9 +31,10 @@ from .interfaces import (
     PlacementScorer,
     PlacementState,
 )
-from .placement import Assignment, Placement, PodGroupInfo
+from .placement import Placement, PlacementAttempt, PodGroupInfo
 
 if TYPE_CHECKING:
+    from ..cycle.pdb_tracker import PdbTracker
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -41,26 +42,20 @@ NOT_WHOLE = "pod group is unschedulable"
 NONE_SCHEDULABLE = "no pods were schedulable"
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class Candidate:
-    """A feasible placement, with the node of each member that fits in it."""
-
-    placement: Placement
-    assignment: Assignment
-
-
 Rank = tuple[float, ...]
 """A placement's sort key. Higher is better, and ties go to the smallest name."""
 
 
-class WorkloadCycleVariant(ABC):
-    """A variant of the workload cycle, for one profile of one cluster.
+class WorkloadCycleVariant:
+    """A variant of the workload cycle, for one profile of one cluster. The defaults are kube-scheduler's.
 
     `placement_counts` has the placements that its cycles have `generated` and found `feasible`, apart from
     those of preemption.
     """
 
-    preempts: ClassVar[bool]
+    preempts: ClassVar[bool] = True
+    tries_all_members: ClassVar[bool] = False
+    """Whether an attempt goes on once too few members remain."""
 
     def __init__(self, cluster: "Cluster", built_in: Sequence[PlacementPlugin]) -> None:
         self.cluster = cluster
@@ -83,33 +78,54 @@ class WorkloadCycleVariant(ABC):
             placements = parts
         return placements
 
-    @abstractmethod
     def applies(self, group: Group) -> bool:
         """Whether a group has a cycle of its own; its pods are scheduled one by one otherwise."""
+        return True
 
-    @abstractmethod
     def needed(self, info: PodGroupInfo) -> int:
         """Return how many members a feasible placement needs, including running ones."""
+        return info.group.quorum
 
-    @abstractmethod
     def placements_to_score(self, placements: Sequence[Placement]) -> int:
         """Return after how many feasible placements the search ends."""
+        return len(placements)
 
-    @abstractmethod
-    def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
+    def choose(
+        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+    ) -> PlacementAttempt:
         """Return the best of at least one feasible placement, given in the order of their names."""
+        if len(candidates) == 1:  # it is not scored
+            return candidates[0]
+        totals = self.totals(state, info, candidates)
+        return candidates[totals.index(max(totals))]
+
+    def post_filter(
+        self, trial: "State", info: PodGroupInfo, cycle: Cycle, pdb_tracker: "PdbTracker"
+    ) -> None:
+        """Run PostFilter for a member that fits no node, if members have their own; updates `cycle`."""
+
+    def assume(self, trial: "State", cycle: Cycle) -> None:
+        """Place a member on the node that its cycle found."""
+        trial.withdraw_nomination(cycle.pod)
+        trial.place(cycle.pod, cycle.node, cycle.allocations)
 
     def rank_bound(self, state: "State", info: PodGroupInfo, placement: Placement) -> Rank:
         """Return an upper bound on the rank of a placement's assignments, if `choose` uses ranks."""
         return (inf,)
 
-    def rank(self, state: "State", info: PodGroupInfo, candidate: Candidate) -> Rank:
+    def rank(self, state: "State", info: PodGroupInfo, candidate: PlacementAttempt) -> Rank:
         """Return the rank of a candidate, if `choose` uses ranks."""
         return ()
 
     def counts_placements(self, info: PodGroupInfo) -> bool:
         """Whether a rejection reports the number of placements."""
-        return bool(info.group.topology_keys)
+        return self.cluster.gates.enabled("TopologyAwareWorkloadScheduling")
+
+    def no_placement_message(self, info: PodGroupInfo, n_placements: int, first_reason: str) -> str:
+        """Report that no placement takes the group, given why the first does not."""
+        if not self.counts_placements(info):
+            return first_reason
+        return f"0/{n_placements} placements are available, first placement status: {first_reason}"
 
     def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
         """Return why a placement is not, or not yet, feasible; empty if it is.
@@ -129,7 +145,7 @@ class WorkloadCycleVariant(ABC):
         return NONE_SCHEDULABLE if placed_none and not remaining else ""
 
     def scores(
-        self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]
+        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
     ) -> list[dict[str, float]]:
         """Return the normalised and weighted scores of each candidate, by plugin."""
         by_candidate: list[dict[str, float]] = [{} for _ in candidates]
@@ -149,7 +165,9 @@ class WorkloadCycleVariant(ABC):
                 )
         return by_candidate
 
-    def totals(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> list[float]:
+    def totals(
+        self, state: "State", info: PodGroupInfo, candidates: Sequence[PlacementAttempt]
+    ) -> list[float]:
         """Return the weighted sum of the scores of each candidate."""
         return [sum(scores.values(), 0.0) for scores in self.scores(state, info, candidates)]
 

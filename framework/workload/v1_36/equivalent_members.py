@@ -26,6 +26,7 @@ from ...rules.affinity_groups import matching_term_groups
 from ...rules.spread import hard_constraints
 from ...volumes.pod_volumes import uses_of
 from ..placement import PodGroupInfo
+from ..pod_count import copies_fitting
 from .attempt import cannot_end_in_error
 
 if TYPE_CHECKING:
@@ -157,17 +158,7 @@ class EquivalentMembers:
         if demand is None:
             return n_fitting
         nominated = state.nominations.competing_usage(i) if state.nominated else None
-        slots = cluster.allowed_pods[nodes] - state.pod_count[nodes]
-        if nominated is not None:
-            slots = slots - nominated.count[nodes]
-        n_fitting = np.minimum(n_fitting, slots)
-        for r, amount in enumerate(demand):
-            if amount > 0:
-                free = cluster.allocatable[r, nodes] - state.requested[r, nodes]
-                if nominated is not None:
-                    free = free - nominated.usage[r, nodes]
-                n_fitting = np.minimum(n_fitting, free // amount)
-        return np.asarray(n_fitting)
+        return np.minimum(n_fitting, copies_fitting(state, demand, nodes, nominated))
 
 
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls)

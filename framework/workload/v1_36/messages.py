@@ -4,10 +4,7 @@ Source: kube-scheduler 1.36.2 schedule_one_podgroup.go, framework/preemption/pod
 framework/runtime/framework.go (RunPermitPlugins).
 """
 
-from typing import TYPE_CHECKING, Final
-
-if TYPE_CHECKING:
-    from .variant import V1_36
+from typing import Final
 
 UNSCHEDULABLE: Final = "pod group is unschedulable"
 WAITING: Final = f"{UNSCHEDULABLE}, pod group is waiting for preemption to complete"
@@ -18,12 +15,4 @@ NOT_PERMITTED: Final = (
 NOT_WITH_CONSTRAINTS: Final = (
     "workload aware preemption is not supported for pod groups with scheduling constraints"
 )
-NOT_REGISTERED: Final = "default preemption plugin is not registered, workload aware preemption is disabled"
 NO_VICTIMS: Final = "No preemption victims found for incoming preemptor"
-
-
-def no_placement_message(variant: "V1_36", n_placements: int) -> str:
-    """Report that no placement takes the group."""
-    if not variant.generates_placements:
-        return UNSCHEDULABLE
-    return f"0/{n_placements} placements are available, first placement status: {UNSCHEDULABLE}"

@@ -13,6 +13,7 @@ Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KE
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -21,19 +22,17 @@ from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     POLICY_NEVER_MESSAGE,
-    protected_victims_status,
 )
-from ...cycle.reprieve_order import protected
 from ...definitions import names
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code, Status
 from ...rules.groups import Group, group_of
-from ..attempt import assume_on_plugins
-from ..placement import Placement, PodGroupInfo
-from ..preemption import remove_for_trial, why_evictions_are_ruled_out
-from .attempt import group_cannot_end_in_error, group_fits, try_placement, with_members_in_flight
+from ..attempt import assume_on_plugins, try_placement
+from ..placement import PodGroupInfo, whole_cluster
+from ..preemption import NO_PLUGIN, ClusterDryRun, why_evictions_are_ruled_out
+from .attempt import group_cannot_end_in_error, group_fits, with_members_in_flight
 from .equivalent_members import EquivalentMembers
-from .messages import NO_VICTIMS, NOT_REGISTERED, NOT_WITH_CONSTRAINTS, no_placement_message
+from .messages import NO_VICTIMS, NOT_WITH_CONSTRAINTS, UNSCHEDULABLE
 
 if TYPE_CHECKING:
     from ...cycle.pdb_tracker import PdbTracker
@@ -126,32 +125,31 @@ def find_victims(
     )
     if not lower_priority_units:
         return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
-    protected_pods = protected(
-        cluster, state, [j for unit in lower_priority_units for j in unit.pods], priority, pdb_tracker
-    )
-    evictable = [unit for unit in lower_priority_units if protected_pods.isdisjoint(unit.pods)]
     # The members have left the queue (they are *in flight*), so their nominations reserve no resources.
     trial = with_members_in_flight(state, info)
-    everywhere = Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
-    for unit in evictable:
-        remove_for_trial(trial, unit.pods)
-    first = try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False)
+    run = ClusterDryRun(state, trial, lower_priority_units, priority, pdb_tracker)
+    everywhere = whole_cluster(cluster)
+    attempt = partial(try_placement, variant, trial, info, everywhere, pdb_tracker, post_filter=False)
+    first = attempt()
+    if first.error:
+        return PreemptionResult(Code.ERROR, first.rejection_reason, tries=1)
     if not first.feasible:
-        if first.error:
-            return PreemptionResult(Code.ERROR, first.error, tries=1)
-        message = no_placement_message(variant, n_placements=1)
-        if not protected_pods:
-            return PreemptionResult(Code.UNSCHEDULABLE, message, tries=1)
-        # To choose the message, test whether the group would fit without the protected pods, too.
-        for unit in lower_priority_units:
-            if not protected_pods.isdisjoint(unit.pods):
-                remove_for_trial(trial, unit.pods)
-        if try_placement(variant, trial, info, everywhere, pdb_tracker, post_filter=False).feasible:
-            message = protected_victims_status(cluster, protected_pods).message
-        return PreemptionResult(Code.UNSCHEDULABLE, message, tries=2)
+        message = run.why_protected(lambda: attempt().feasible)
+        message = message or variant.no_placement_message(info, 1, UNSCHEDULABLE)
+        return PreemptionResult(Code.UNSCHEDULABLE, message, tries=2 if run.protected_pods else 1)
+    error_free = group_cannot_end_in_error(variant, trial, info)
+    equivalent = None if variant.states else EquivalentMembers.of(variant, trial, info)
 
-    victims = _reprieve_in_order(variant, state, trial, info, evictable, pdb_tracker)
-    tries = 1 + len(evictable)  # once without all units, then once for each
+    def still_fits(_: VictimUnit) -> bool:
+        if equivalent is not None and (fits := equivalent.fit(trial)) is not None:
+            return fits
+        with assume_on_plugins(variant, trial, info, everywhere) as rejection:
+            return not rejection and group_fits(
+                variant, trial, info, everywhere, pdb_tracker, error_free=error_free
+            )
+
+    victims = run.reprieve(breaking(run.units, pdb_tracker), still_fits)
+    tries = 1 + len(run.units)  # once without all units, then once for each
     if not pdb_tracker.within_limits(victims):
         return PreemptionResult(Code.UNSCHEDULABLE, EVICTION_LIMIT_MESSAGE, tries)
     return PreemptionResult(Code.SUCCESS, "", tries, victims)
@@ -161,7 +159,7 @@ def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str
     """Return why a group may not preempt; empty if it may."""
     cluster = variant.cluster
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
-        return NOT_REGISTERED
+        return NO_PLUGIN
     if info.group.topology_keys:
         return NOT_WITH_CONSTRAINTS
     placements = variant.generate(state, info, np.ones(cluster.n_nodes, dtype=np.bool_))
@@ -170,39 +168,3 @@ def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str
     if any(cluster.pods[i].pod.spec.preemption_policy == "Never" for i in info.pods):
         return POLICY_NEVER_MESSAGE
     return why_evictions_are_ruled_out(cluster, state, info)
-
-
-def _reprieve_in_order(
-    variant: "V1_36",
-    state: "State",
-    trial: "State",
-    info: PodGroupInfo,
-    units: Sequence[VictimUnit],
-    pdb_tracker: "PdbTracker",
-) -> tuple[int, ...]:
-    """Put each unit back into `trial` if the group still fits, and return the pods of the other units."""
-    everywhere = Placement("", np.ones(variant.cluster.n_nodes, dtype=np.bool_))
-    violating_positions = breaking(units, pdb_tracker)
-    error_free = group_cannot_end_in_error(variant, trial, info)
-    equivalent = EquivalentMembers.of(variant, trial, info)  # if not None, counting can replace the algorithm
-    evicted: set[int] = set()
-    other_positions = [k for k in range(len(units)) if k not in violating_positions]
-    for position in (*sorted(violating_positions), *other_positions):
-        _reprieve(state, trial, units[position])
-        fits = None if equivalent is None or variant.states else equivalent.fit(trial)
-        if fits is None:
-            with assume_on_plugins(variant, trial, info, everywhere) as rejection:
-                fits = not rejection and group_fits(
-                    variant, trial, info, everywhere, pdb_tracker, error_free=error_free
-                )
-        if not fits:
-            remove_for_trial(trial, units[position].pods)
-            evicted.add(position)
-    return tuple(j for position in sorted(evicted) for j in units[position].pods)
-
-
-def _reprieve(state: "State", trial: "State", unit: VictimUnit) -> None:
-    for j in unit.pods:
-        trial.place(j, int(state.node_of[j]))
-        if state.terminating[j]:
-            trial.mark_terminating(j)

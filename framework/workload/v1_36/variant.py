@@ -6,13 +6,17 @@ A group's pods are its *members*. A *placement* is a candidate set of nodes for 
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from ...rules.groups import Group
+from ...cycle.cycle import Cycle, run_post_filter
+from ...cycle.runtime import framework_for
 from ..interfaces import PlacementScorer
-from ..placement import Placement, PodGroupInfo
+from ..placement import PodGroupInfo
 from ..topology_placement import TopologyPlacementGenerator
-from ..variants import Candidate, WorkloadCycleVariant
+from ..variants import WorkloadCycleVariant
+from .attempt import nominees_displaced_by
+from .messages import UNSCHEDULABLE
 
 if TYPE_CHECKING:
+    from ...cycle.pdb_tracker import PdbTracker
     from ...index.cluster import Cluster
     from ...state.state import State
 
@@ -36,7 +40,7 @@ class V1_36(WorkloadCycleVariant):
     placements are tried. The highest total score wins, and ties go to the smallest name.
     """
 
-    preempts: ClassVar[bool] = True
+    tries_all_members: ClassVar[bool] = True
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
         super().__init__(cluster, (_Generator(cluster), *scorers))
@@ -44,28 +48,27 @@ class V1_36(WorkloadCycleVariant):
         self.generates_placements = cluster.gates.enabled("TopologyAwareWorkloadScheduling")
         self.preempts_as_one = cluster.gates.enabled("WorkloadAwarePreemption")
 
-    def applies(self, group: Group) -> bool:
-        """Return True: every group has its own cycle."""
-        return True
+    def why_infeasible(self, info: PodGroupInfo, scheduled: int, remaining: int) -> str:
+        """Return why a placement is not feasible, which has no details in 1.36; empty if it is."""
+        return UNSCHEDULABLE if super().why_infeasible(info, scheduled, remaining) else ""
 
-    def needed(self, info: PodGroupInfo) -> int:
-        """Return `minCount`, or 1 if the group is no gang."""
-        return info.group.quorum
+    def post_filter(
+        self, trial: "State", info: PodGroupInfo, cycle: Cycle, pdb_tracker: "PdbTracker"
+    ) -> None:
+        """Let a member free a claim or look for its own victims."""
+        framework = framework_for(self.cluster, cycle.pod)
+        is_unrestricted = cycle.considered_nodes is None or cycle.considered_nodes.all()
+        ineligible = self.why_members_cannot_preempt(info) if is_unrestricted else BY_PLACEMENT
+        run_post_filter(framework, trial, cycle, pdb_tracker, ineligible=ineligible)
+        if cycle.outcome == "nominated":
+            cycle.allocations = framework.reserve(trial, cycle.pod, cycle.node)
+            pdb_tracker.count_evictions(cycle.victims)
 
-    def placements_to_score(self, placements: Sequence[Placement]) -> int:
-        """Return the number of placements, because all are tried."""
-        return len(placements)
-
-    def choose(self, state: "State", info: PodGroupInfo, candidates: Sequence[Candidate]) -> Candidate:
-        """Choose the first candidate with the highest total score; they are sorted by name."""
-        if len(candidates) == 1:
-            return candidates[0]
-        totals = self.totals(state, info, candidates)
-        return candidates[totals.index(max(totals))]
-
-    def counts_placements(self, info: PodGroupInfo) -> bool:
-        """Whether a failure's message starts with "0/N placements are available", even if N is 1."""
-        return self.generates_placements
+    def assume(self, trial: "State", cycle: Cycle) -> None:
+        """Place a member beside its victims. It keeps its own nomination."""
+        for j in nominees_displaced_by(trial, cycle):
+            trial.withdraw_nomination(j)
+        trial.place(cycle.pod, cycle.node, cycle.allocations)
 
     def why_members_cannot_preempt(self, info: PodGroupInfo) -> str:
         """Return why members may not look for victims one by one; empty if they may."""

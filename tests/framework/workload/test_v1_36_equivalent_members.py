@@ -24,10 +24,11 @@ from kubestow.framework.definitions.status import Status
 from kubestow.framework.rules.groups import groups
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
+from kubestow.framework.workload.attempt import try_placement
 from kubestow.framework.workload.cycle import schedule_group
 from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
-from kubestow.framework.workload.v1_36.attempt import try_placement, with_members_in_flight
+from kubestow.framework.workload.v1_36.attempt import with_members_in_flight
 from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.instances.generators.racks import racks
@@ -163,7 +164,7 @@ def test_generated_rack_instance_uses_counting(monkeypatch):
     counted = outcome_of(fresh_cluster())
     attempts = Counter()
 
-    def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post_filter):
+    def counting_attempt(variant, trial, info, placement, pdb_tracker, *, post_filter=True):
         attempts[info.group.key] += 1
         return try_placement(variant, trial, info, placement, pdb_tracker, post_filter=post_filter)
 

@@ -14,12 +14,12 @@ from support.runners.groups import GroupRound
 from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.rules.groups import groups
+from kubestow.framework.workload.attempt import try_placement
 from kubestow.framework.workload.placement import Placement, current_group_info
 from kubestow.framework.workload.units import initial_state
 from kubestow.framework.workload.v1_36.attempt import (
     group_cannot_end_in_error,
     group_fits,
-    try_placement,
     with_members_in_flight,
 )
 from kubestow.framework.workload.v1_36.equivalent_members import EquivalentMembers

@@ -22,7 +22,6 @@ from kubestow.framework.workload.placement import Placement
 from kubestow.framework.workload.proposal import Proposal
 from kubestow.framework.workload.v1_37 import V1_37
 from kubestow.framework.workload.variant_selection import variant_for
-from kubestow.framework.workload.variants import Candidate
 from kubestow.instances.manifests import parse_snapshot
 from kubestow.models.errors import KubestowError
 
@@ -261,8 +260,10 @@ def test_pruning_keeps_best_placement(seed):
         if isinstance(placements, Status):
             assert not cycle.placed
             continue
-        attempts = [try_placement(cycle.variant, state, cycle.info, p, pdb_tracker) for p in placements]
-        feasible = [Candidate(t.placement, t.assignment) for t in attempts if not t.rejection_reason]
+        attempts = [
+            try_placement(cycle.variant, state.copy(), cycle.info, p, pdb_tracker) for p in placements
+        ]
+        feasible = [t for t in attempts if not t.rejection_reason]
         assert cycle.placed == bool(feasible)
         if feasible:
             best = cycle.variant.choose(state, cycle.info, feasible)
