@@ -255,7 +255,7 @@ class Effects:
         result = framework.filter_all(state, i, nominated=True)
         for name in tried_nodes:
             if name in cluster.node_index:
-                result.override(cluster.node_index[name], NOT_HELPFUL)  # preemption skips such nodes
+                result.codes[cluster.node_index[name]] = NOT_HELPFUL.code  # preemption skips such nodes
         preemption = preempt(framework, state, i, result, self.disruptions.pdb_tracker(cluster))
         if preemption.best is None:
             world.record.write("PreemptionGivenUp", pod=key)

@@ -20,6 +20,7 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..definitions.resources import submatrix
+from ..index.caches import recently_used
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import ResourceRequests
 from ..state.dirty_nodes import NEVER
@@ -137,36 +138,22 @@ class CapacityDryRuns:
         )
 
 
-class CapacityDryRunsByClass:
-    """A least-recently-used cache of `CapacityDryRuns`, with one entry per kind of preemptor."""
+def shared_runs(
+    cache: "dict[Hashable, CapacityDryRuns]", attempt: DryRunInputs, *, forcing: bool
+) -> CapacityDryRuns:
+    """Return the cached runs of preemptors with the same priority and requests.
 
-    __slots__ = ("_cached",)
-
-    def __init__(self) -> None:
-        self._cached: dict[Hashable, CapacityDryRuns] = {}
-
-    def of(self, attempt: DryRunInputs, *, forcing: bool) -> CapacityDryRuns:
-        """Return the cached runs of preemptors with the same priority and requests.
-
-        A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. A
-        class with forced victims (`forcing`) or with extra capacities gets a separate entry, so that it does
-        not invalidate the results of other classes.
-        """
-        cluster, requests = attempt.state.cluster, attempt.requests
-        if attempt.i in attempt.state.nominated:
-            return CapacityDryRuns(cluster.n_nodes)
-        info = cluster.pods[attempt.i]
-        key = (
-            info.priority,
-            tuple(requests.rows),
-            tuple(requests.amounts),
-            info.cls if forcing or attempt.capacities else None,
-        )
-        runs = self._cached.pop(key, None) or CapacityDryRuns(cluster.n_nodes)
-        if len(self._cached) >= _MAX_CLASSES:
-            del self._cached[next(iter(self._cached))]
-        self._cached[key] = runs
-        return runs
+    A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. A
+    class with forced victims (`forcing`) or with extra capacities gets a separate entry, so that it does
+    not invalidate the results of other classes.
+    """
+    cluster, requests = attempt.state.cluster, attempt.requests
+    if attempt.i in attempt.state.nominated:
+        return CapacityDryRuns(cluster.n_nodes)
+    info = cluster.pods[attempt.i]
+    own_class = info.cls if forcing or attempt.capacities else None
+    key: Hashable = info.priority, tuple(requests.rows), tuple(requests.amounts), own_class
+    return recently_used(cache, key, lambda: CapacityDryRuns(cluster.n_nodes), _MAX_CLASSES)
 
 
 def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:

@@ -21,6 +21,7 @@ node. A *moment* is a point in a log of changed nodes (`DirtyNodes`).
 """
 
 from collections.abc import Hashable, Iterable, Sequence
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
@@ -28,6 +29,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Status
+from ..index.caches import recently_used
 from ..plugins import LocalFilter, Plugin, Scope, ScorePlugin
 from ..state.dirty_nodes import NEVER, DirtyNodes
 from .load_cache import LoadCache, NodeResults, Points
@@ -227,24 +229,14 @@ class ClassView:
         elif data is not None:
             self._local_scorers.append(_LocalScorer(plugin, data, weight))
 
-    def _filter_static(self, cycle_state: "CycleState") -> None:
-        """Run the static filters, which ignore other pods, on all nodes."""
-        passes = np.ones(len(self._static_mask), dtype=np.bool_)
-        if cycle_state.excluded_nodes is not None:
-            passes = ~cycle_state.excluded_nodes
-        for verdicts in _static_verdicts(cycle_state):
-            if np.count_nonzero(verdicts):
-                passes &= verdicts == 0
-        self._static_mask[:] = passes
-        self.ranks[:] = _INFEASIBLE
-
-    def _refilter_static(self, cycle_state: "CycleState", nodes: Iterable[int]) -> None:
-        """Rerun the static filters on a few nodes."""
-        static_verdicts = _static_verdicts(cycle_state)
-        for n in nodes:
-            is_excluded = cycle_state.excluded_nodes is not None and cycle_state.excluded_nodes[n]
-            self._static_mask[n] = not is_excluded and not any(verdicts[n] for verdicts in static_verdicts)
-            self.ranks[n] = _INFEASIBLE
+    def _filter_static(self, cycle_state: "CycleState", nodes: int | slice) -> None:
+        """Run the static filters, which ignore other pods, on one node or a range."""
+        passes = True if cycle_state.excluded_nodes is None else ~cycle_state.excluded_nodes[nodes]
+        for plugin, verdicts in cycle_state.active_filters:
+            if plugin.scope is Scope.NODE:  # its data is its verdict for every node
+                passes &= verdicts[nodes] == 0
+        self._static_mask[nodes] = passes
+        self.ranks[nodes] = _INFEASIBLE
 
     def refresh(
         self,
@@ -297,11 +289,12 @@ class ClassView:
         self._node_change_moment = changed_nodes.moment
         # A log returns None if it cannot tell which nodes changed.
         if fields_changed is None:
-            self._filter_static(cycle_state)
+            self._filter_static(cycle_state, slice(None))
             return None
         if not fields_changed:
             return pods_changed
-        self._refilter_static(cycle_state, set(fields_changed))
+        for n in set(fields_changed):
+            self._filter_static(cycle_state, n)
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
     def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
@@ -340,11 +333,6 @@ class ClassView:
         """Return the node in `passed` (bool[N]) with the highest rank, or None if there is none."""
         n = int(np.where(passed, self.ranks, _INFEASIBLE).argmax())
         return n if passed[n] else None
-
-
-def _static_verdicts(cycle_state: "CycleState") -> list[Any]:
-    """Return the PreFilter data of each static filter, which is its verdict for every node; 0 passes."""
-    return [data for plugin, data in cycle_state.active_filters if plugin.scope is Scope.NODE]
 
 
 def _local_filters(cycle_state: "CycleState") -> list[tuple[LocalFilter, Any]]:
@@ -397,17 +385,11 @@ class ClassViews:
         if cycle_state.rejected is not None or cycle_state.filters_sequentially:
             return None
         number = self._number_of_class.get(cls)
-        view = None
+        new_view, view = partial(ClassView, self._scorers, self._profile, cycle_state, self._static), None
         if number is None:
-            view = ClassView(self._scorers, self._profile, cycle_state, self._static)
+            view = new_view()
             number = cls if view.key is None else self._number_of_key.setdefault(view.key, cls)
             self._number_of_class[cls] = number
-        # Removing and reinserting the view keeps the dictionary in order of last use.
-        view = self._views.pop(number, view)
-        if view is None:  # the class's view was dropped to save memory
-            view = ClassView(self._scorers, self._profile, cycle_state, self._static)
-        if len(self._views) >= self._max_views:
-            del self._views[next(iter(self._views))]
-        self._views[number] = view
+        view = recently_used(self._views, number, lambda: view or new_view(), self._max_views)
         view.refresh(number, cycle_state, state, self._changed_nodes, self._loads)
         return view

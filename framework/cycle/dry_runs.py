@@ -20,12 +20,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..plugins.base import NodeCapacity
-from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
+from ..plugins.node_resources_fit import NodeResourcesFit
 from .candidate_cost import CandidateCost
-from .capacity_dry_runs import DryRunInputs, spare_capacity
+from .capacity_dry_runs import DryRunInputs, shared_runs, spare_capacity
 from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
+from .potential_victims import potential_victims
 from .quick_rejection import pods_with_node_positions, rejected_after_removal
 
 if TYPE_CHECKING:
@@ -48,19 +48,19 @@ class Screening(NamedTuple):
         The nodes on which other filters, or groups evicted as a whole, rule out the arithmetic.
     forced : int64[K]
         The forced victim of each node, -1 for none.
-    capacities : tuple of NodeCapacity
-        The filters that count as resources on the plain nodes.
+    inputs : DryRunInputs or None
+        With the filters that count as resources on the plain nodes; None if there can be no such nodes.
     """
 
     hopeless: Bools
     special: Bools
     forced: Ints
-    capacities: tuple[NodeCapacity, ...] = ()
+    inputs: DryRunInputs | None = None
 
     def subset(self, positions: Ints) -> "Screening":
         """Return the classification of the nodes at the given positions."""
         return Screening(
-            self.hopeless[positions], self.special[positions], self.forced[positions], self.capacities
+            self.hopeless[positions], self.special[positions], self.forced[positions], self.inputs
         )
 
 
@@ -72,15 +72,14 @@ def screen(
     pdb_tracker: "PdbTracker",
     nodes: Ints,
 ) -> Screening:
-    """Classify nodes as hopeless, plain or special; the arguments are those of `DryRuns`."""
-    requests = requests_of(result)
+    """Classify nodes as hopeless, plain or special; the arguments are those of `preempt`."""
+    inputs = inputs_of(state, i, result, pdb_tracker)
     forced = np.full(len(nodes), -1, dtype=np.int64)
     special = np.zeros(len(nodes), dtype=np.bool_)
-    if requests is None:  # the arithmetic does not apply to this preemptor
+    if inputs is None:  # the arithmetic does not apply to this preemptor
         return Screening(hopeless=np.zeros_like(special), special=np.ones_like(special), forced=forced)
-    victims = framework.potential_victims.of(state, i, pdb_tracker)
-    spare = spare_capacity(DryRunInputs(state, i, pdb_tracker, requests, victims), victims.usage, nodes)
-    has_victims = victims.usage[-1].take(nodes) > 0  # the last row counts the pods
+    spare = spare_capacity(inputs, inputs.victims.usage, nodes)
+    has_victims = inputs.victims.usage[-1].take(nodes) > 0  # the last row counts the pods
     has_capacity = has_victims & (spare >= 0).all(axis=0)
     capacities = {
         plugin.name: capacity
@@ -105,7 +104,7 @@ def screen(
             special[positions] = part.special
             forced[positions] = part.forced
     special[~additive] = True
-    return Screening(hopeless, special, forced, tuple(capacities.values()))
+    return Screening(hopeless, special, forced, inputs._replace(capacities=tuple(capacities.values())))
 
 
 class DryRuns:
@@ -115,16 +114,10 @@ class DryRuns:
     ----------
     framework : Framework
         The framework of the preemptor's profile.
-    state : State
-    i : int
-        The preemptor.
-    result : FilterResult
-        The preemptor's filter results in this state.
-    pdb_tracker : PdbTracker
     nodes : int64[K]
         The nodes on which an eviction may help, in ascending order; at least one.
-    screening : Screening, optional
-        The classification of these nodes, if it is already known.
+    screening : Screening
+        The classification of these nodes.
 
     Attributes
     ----------
@@ -138,33 +131,18 @@ class DryRuns:
 
     __slots__ = ("_nodes", "_runs", "decided_in_batch", "helps", "violations")
 
-    def __init__(
-        self,
-        framework: "Framework",
-        state: "State",
-        i: int,
-        result: "FilterResult",
-        pdb_tracker: "PdbTracker",
-        nodes: Ints,
-        screening: Screening | None = None,
-    ) -> None:
-        is_hopeless, special, forced, capacities = screening or screen(
-            framework, state, i, result, pdb_tracker, nodes
-        )
+    def __init__(self, framework: "Framework", nodes: Ints, screening: Screening) -> None:
+        is_hopeless, special, forced, inputs = screening
         self._nodes = nodes
         self.decided_in_batch: Bools = is_hopeless
         self.helps: Bools = np.zeros(len(nodes), dtype=np.bool_)
         self.violations: Ints = np.zeros(len(nodes), dtype=np.int64)
-        requests = requests_of(result)
         plain = ~(is_hopeless | special)
-        if requests is None or not plain.any():
+        if inputs is None or not plain.any():
             return
-        inputs = DryRunInputs(
-            state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker), capacities
-        )
         # `runs` is a cache that similar preemptors share. Its arrays are indexed by node, not by position.
         has_forced_victims = bool((forced >= 0).any())
-        runs = framework.capacity_dry_runs.of(inputs, forcing=has_forced_victims)
+        runs = shared_runs(framework.capacity_dry_runs, inputs, forcing=has_forced_victims)
         self._runs = runs  # only `cheapest` reads it, which needs a node in `helps`
         runs.update(inputs, nodes[plain], forced[plain])
         fits = runs.fits[nodes] & plain
@@ -181,18 +159,20 @@ class DryRuns:
         return CandidateCost(*costs[:, best].tolist()), int(positions[best])
 
 
-def requests_of(result: "FilterResult") -> ResourceRequests | None:
-    """Return the preemptor's requests; None if its dry runs depend on more than capacity."""
+def inputs_of(
+    state: "State", i: int, result: "FilterResult", pdb_tracker: "PdbTracker"
+) -> DryRunInputs | None:
+    """Return the inputs of pod i's dry runs; None if they depend on more than capacity."""
     cycle_state = result.cycle_state
     # Sequential filtering means that an expensive filter, such as the device allocator, runs node by node.
     if cycle_state.rejected is not None or cycle_state.filters_sequentially:
         return None
     for plugin, data in cycle_state.active_filters:
         if isinstance(plugin, NodeResourcesFit):
-            requests: ResourceRequests = data
             # Array arithmetic is exact unless amounts exceed 64 bits or DRA devices provide a resource.
-            exact = plugin.cluster.dtype is not object and not any(requests.served_by_devices)
-            return requests if exact else None
+            is_exact = plugin.cluster.dtype is not object and not any(data.served_by_devices)
+            if is_exact:
+                return DryRunInputs(state, i, pdb_tracker, data, potential_victims(state, i, pdb_tracker))
     return None
 
 

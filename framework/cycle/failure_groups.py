@@ -14,15 +14,16 @@ value is a reason) and the details that its message depends on. Pod i is the pre
 Arrays of capacity have a row for each resource that pod i requests, and a last row for pod slots.
 """
 
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
 from .capacity_dry_runs import DryRunInputs, spare_capacity
-from .dry_runs import relevant_victims, requests_of
+from .dry_runs import inputs_of, relevant_victims
 from .group_victims import nodes_with_atomic_groups
+from .node_filter import NO_CHANGES, PodChanges, verdicts_after
 from .quick_rejection import relevant_nominees
 
 if TYPE_CHECKING:
@@ -40,19 +41,6 @@ _BYTE: Final = 256
 
 _POD_SLOTS: Final = -1
 _NO_VICTIMS_KEY: Final = 0
-_UNKNOWN: Final = -1
-
-
-class _PodChanges(NamedTuple):
-    """Pods that leave (sign -1) or arrive (sign 1), and the index of each one's node in `nodes`."""
-
-    pods: Ints
-    positions: Ints
-    signs: Ints
-
-
-_NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
-_NO_CHANGES: Final = _PodChanges(_NONE, _NONE, _NONE)
 
 
 def failure_keys(
@@ -70,12 +58,9 @@ def failure_keys(
     determined for all nodes at once, the node gets a unique key.
     """
     keys: Ints = ~nodes  # negative and unique, until a node's reason is known
-    requests = requests_of(result)
-    if requests is None or len(requests.rows) > _MAX_RESOURCES:  # None: capacity cannot be checked in bulk
+    inputs = inputs_of(state, i, result, pdb_tracker)
+    if inputs is None or len(inputs.requests.rows) > _MAX_RESOURCES:
         return keys
-    inputs = DryRunInputs(
-        state, i, pdb_tracker, requests, framework.potential_victims.of(state, i, pdb_tracker)
-    )
     # If a group's pods can only be evicted together, their nodes keep their unique keys.
     has_atomic_group = nodes_with_atomic_groups(state.cluster, state)
     undecided: Bools = (
@@ -86,14 +71,8 @@ def failure_keys(
     keys[no_victims] = _NO_VICTIMS_KEY
     undecided &= ~no_victims
     relevant = framework.relevant_pods(result.cycle_state)
-    victims, victim_positions = relevant_victims(state, i, nodes, relevant)
-    nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
-    without_nominees = _PodChanges(victims, victim_positions, np.full(len(victims), -1))
-    with_nominees = _PodChanges(
-        pods=np.concatenate((victims, nominees)),
-        positions=np.concatenate((victim_positions, nominee_positions)),
-        signs=np.concatenate((without_nominees.signs, np.full(len(nominees), 1))),
-    )
+    without_nominees = NO_CHANGES.plus(*relevant_victims(state, i, nodes, relevant), -1)
+    with_nominees = without_nominees.plus(*relevant_nominees(state, i, nodes, relevant), 1)
     for nominated in (True, False):
         changes = with_nominees if nominated else without_nominees
         for filter_number, (plugin, data) in enumerate(result.cycle_state.active_filters, 1):
@@ -103,7 +82,7 @@ def failure_keys(
                 reasons = _shortages(inputs, nodes, nominated=nominated)
             else:
                 is_affected = relevant is not None and plugin.name in relevant.filters
-                reasons = _reasons(inputs, plugin, data, nodes, changes if is_affected else _NO_CHANGES)
+                reasons = _reasons(inputs, plugin, data, nodes, changes if is_affected else NO_CHANGES)
             failed = undecided & (reasons > 0)
             keys[failed] = reasons[failed] * _BYTE + filter_number
             undecided &= reasons == 0  # a node with an unknown reason keeps its unique key
@@ -126,19 +105,11 @@ def _shortages(inputs: DryRunInputs, nodes: Ints, *, nominated: bool) -> Ints:
 
 
 def _reasons(
-    inputs: DryRunInputs, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: _PodChanges
+    inputs: DryRunInputs, plugin: "FilterPlugin", data: Any, nodes: Ints, changes: PodChanges
 ) -> Ints:
-    """Return a key for one filter's status on each node after the changes: 0 if it passes, or `_UNKNOWN`."""
-    unknown_positions = _NONE
-    verdicts = plugin.filter_after_changes(data, nodes, *changes) if changes.pods.size else None
-    if verdicts is None:
-        # Nothing changes, or the filter cannot evaluate changes in bulk. Its current verdicts then hold for
-        # the nodes without a change.
-        verdicts = plugin.filter_all(data, inputs.state, inputs.i)[nodes]
-        unknown_positions = changes.positions
-    reasons: Ints = verdicts.astype(np.int64)
-    failed = reasons.nonzero()[0]
+    """Return a key for one filter's status on each node after the changes: 0 if it passes, or `UNKNOWN`."""
+    reasons = verdicts_after(plugin, data, inputs.state, inputs.i, nodes, changes)
+    failed = np.flatnonzero(reasons > 0)
     if failed.size:  # the lowest byte is the verdict, and the rest distinguishes its messages
         reasons[failed] += plugin.reason_keys(data, inputs.state, nodes[failed]) * _BYTE
-    reasons[unknown_positions] = _UNKNOWN
     return reasons

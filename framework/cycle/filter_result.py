@@ -4,7 +4,7 @@ The result stores only which filter rejected each node, and that filter's *verdi
 encodes the reason. The text of a node's status is built on demand.
 
 For each node, `rejected_by` holds the index of the rejecting filter in `CycleState.active_filters`, or one of
-the negative markers `PASSED`, `OUTSIDE` (not among the nodes that the pod names) and `_OVERRIDDEN`.
+the negative markers `PASSED` and `OUTSIDE` (not among the nodes that the pod names).
 """
 
 from collections import Counter
@@ -18,14 +18,14 @@ from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.status import SUCCESS, Code, Status
 from .cycle_state import OUTSIDE, PASSED, CycleState
+from .node_filter import add_nominees
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..state.nominations import Nominees
     from ..state.state import State
-    from .nominated_pods import NominatedPods
 
-
-_OVERRIDDEN: Final = -3
-"""In place of a filter's index: the node's status was set by `override`. Below `PASSED` and `OUTSIDE`."""
 
 _BYTE: Final = 256
 """The number of values that a verdict or a filter index can have, since each is stored in one byte."""
@@ -38,9 +38,9 @@ STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_O
 def _code_table(codes: tuple[tuple[Code, ...], ...]) -> NDArray[np.int8]:
     """Return a flat table in which entry `filter index * _BYTE + verdict` is the `Code` of that verdict.
 
-    Three extra rows at the end serve the negative indices `_OVERRIDDEN`, `OUTSIDE` and `PASSED`.
+    Two extra rows at the end serve the negative indices `OUTSIDE` and `PASSED`.
     """
-    table = np.zeros((len(codes) + abs(_OVERRIDDEN), _BYTE), dtype=np.int8)
+    table = np.zeros((len(codes) + abs(OUTSIDE), _BYTE), dtype=np.int8)
     for row, plugin_codes in zip(table, codes, strict=False):
         row[: len(plugin_codes)] = plugin_codes
     table[OUTSIDE] = Code.UNRESOLVABLE
@@ -62,10 +62,10 @@ class FilterResult:
     """
 
     __slots__ = (
-        "_nominated_pods",
-        "_overrides",
+        "_nominees_on",
         "_rejected_by",
         "_verdicts",
+        "_with_nominees",
         "codes",
         "cycle_state",
         "state",
@@ -77,14 +77,15 @@ class FilterResult:
         state: "State",
         rejected_by: NDArray[np.int8],
         verdicts: NDArray[np.uint8],
-        nominated_pods: "NominatedPods | None" = None,
+        with_nominees: NDArray[np.bool_] | None = None,
+        nominees_on: "Callable[[int], Nominees] | None" = None,
     ) -> None:
         self.cycle_state = cycle
         self.state = state
         self._rejected_by = rejected_by
         self._verdicts = verdicts
-        self._nominated_pods = nominated_pods
-        self._overrides: dict[int, Status] = {}
+        self._with_nominees = with_nominees  # the nodes that failed with nominated pods on them
+        self._nominees_on = nominees_on
         self.codes: NDArray[np.int8] = np.zeros(len(rejected_by), dtype=np.int8)
         if cycle.rejected is not None:
             self.codes[:] = cycle.rejected.code
@@ -107,12 +108,6 @@ class FilterResult:
         rejected = self.codes != Code.SUCCESS.value
         return np.flatnonzero(rejected if within is None else rejected & within).tolist()
 
-    def override(self, n: int, status: Status) -> None:
-        """Replace node n's status, for example after filtering it again with its nominated pods."""
-        self._overrides[n] = status
-        self._rejected_by[n] = _OVERRIDDEN
-        self.codes[n] = status.code
-
     @property
     def plugins(self) -> frozenset[str]:
         """The names of the plugins that rejected at least one node."""
@@ -122,10 +117,10 @@ class FilterResult:
         """Return the names of the plugins that rejected a node in `within`; None for all nodes."""
         if self.cycle_state.rejected is not None:
             return frozenset((self.cycle_state.rejected.plugin,))
-        plugin_names = {s.plugin for n, s in self._overrides.items() if within is None or within[n]}
+        plugin_names = set()
         rejected_by = self._rejected_by if within is None else self._rejected_by[within]
         # The distinct values of `rejected_by`. They are shifted because `bincount` accepts no negative ones.
-        distinct = np.bincount(rejected_by - _OVERRIDDEN).nonzero()[0] + _OVERRIDDEN
+        distinct = np.bincount(rejected_by - OUTSIDE).nonzero()[0] + OUTSIDE
         for k in distinct.tolist():
             if k == OUTSIDE:
                 plugin_names.add(STATUS_OUTSIDE.plugin)
@@ -139,8 +134,7 @@ class FilterResult:
         if self.cycle_state.rejected is not None:
             return list(range(len(self._rejected_by))) if self.cycle_state.rejected.plugin == name else []
         indices = [k for k, (plugin, _) in enumerate(self.cycle_state.active_filters) if plugin.name == name]
-        nodes = np.flatnonzero(np.isin(self._rejected_by, indices)).tolist()
-        return sorted([*nodes, *(n for n, status in self._overrides.items() if status.plugin == name)])
+        return np.flatnonzero(np.isin(self._rejected_by, indices)).tolist()
 
     def error(self, within: NDArray[np.bool_] | None = None) -> str:
         """Return the message of the first node on which a plugin returned an error; empty if none did.
@@ -181,13 +175,10 @@ class FilterResult:
             if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
                 reason_keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
 
-        # `reason_keys` knows neither overrides nor nominated pods, so such nodes get unique negative keys.
-        needs_own_key = rejected_by == _OVERRIDDEN
-        if self._nominated_pods is not None:
-            needs_own_key |= self._nominated_pods.any_on(nodes)
-        reason_keys[needs_own_key] = -1 - nodes[needs_own_key]
+        if self._with_nominees is not None:  # `reason_keys` ignores them, so such nodes get unique keys
+            reason_keys = np.where(self._with_nominees[nodes], ~nodes, reason_keys)
         # The two lowest bytes hold the filter and the verdict, and the rest the reason key.
-        filter_byte = rejected_by.astype(np.int64) - _OVERRIDDEN  # shifted so that no marker is negative
+        filter_byte = rejected_by.astype(np.int64) - OUTSIDE  # shifted so that no marker is negative
         keys: Ints = (reason_keys * _BYTE + filter_byte) * _BYTE + self._verdicts[nodes].astype(np.int64)
         return keys
 
@@ -195,8 +186,6 @@ class FilterResult:
         """Return node n's status, with its reasons."""
         if self.cycle_state.rejected is not None:
             return self.cycle_state.rejected
-        if n in self._overrides:
-            return self._overrides[n]
         k = int(self._rejected_by[n])
         if k == PASSED:
             return SUCCESS
@@ -204,6 +193,6 @@ class FilterResult:
             return STATUS_OUTSIDE
         plugin, data = self.cycle_state.active_filters[k]
         fork = plugin.fork(data, self.state, self.cycle_state.pod, n)  # the filter's data for this node
-        if self._nominated_pods is not None:
-            self._nominated_pods.add_to_fork(k, fork, n)
+        if self._nominees_on is not None and self._with_nominees is not None and self._with_nominees[n]:
+            add_nominees(plugin, fork, self._nominees_on(n))
         return plugin.status(fork, int(self._verdicts[n]))

@@ -1,4 +1,4 @@
-"""Repeated filtering of one node while pods are added to it and removed from it.
+"""Filter nodes after pods are added and removed: many at once (`verdicts_after`), or one repeatedly.
 
 Preemption dry runs and filtering with nominated pods need this. Each plugin works on a *fork*, a copy of its
 data for this node, so the state is unchanged. Adding and removing pods corresponds to upstream's AddPod and
@@ -7,8 +7,11 @@ RemovePod hooks. Like those, it checks neither for terminating pods nor for empt
 `Nominees.n_without_requests` counts nominated pods that have no requests and only take a pod slot.
 """
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+import numpy as np
+
+from ..definitions.arrays import Ints
 from ..definitions.status import SUCCESS, Status
 from ..plugins.base import FilterPlugin, StaticFilter
 from ..plugins.node_resources_fit import NodeResourcesFit
@@ -18,6 +21,46 @@ from .cycle_state import CycleState
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..state.state import State
+
+
+_NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
+UNKNOWN: Final = -1
+"""In place of a verdict: only a dry run on the node can tell."""
+
+
+class PodChanges(NamedTuple):
+    """Pods that leave (sign -1) or arrive (sign 1), and the position of each one's node; int64[M] each."""
+
+    pods: Ints = _NONE
+    positions: Ints = _NONE
+    signs: Ints = _NONE
+
+    def plus(self, pods: Ints, positions: Ints, sign: int) -> "PodChanges":
+        """Return the changes with further ones."""
+        more = PodChanges(pods, positions, np.full(len(pods), sign))
+        return PodChanges(*map(np.concatenate, zip(self, more, strict=True))) if self.pods.size else more
+
+
+NO_CHANGES: Final = PodChanges()
+
+
+def verdicts_after(
+    plugin: FilterPlugin, data: Any, state: "State", i: int, nodes: Ints, changes: PodChanges
+) -> Ints:
+    """Return a filter's verdicts on some nodes after changes, in which only nominees arrive; int64[K].
+
+    If the filter cannot evaluate changes in bulk, the nodes that a pod leaves are `UNKNOWN`.
+    """
+    if changes.pods.size and (in_bulk := plugin.filter_after_changes(data, nodes, *changes)) is not None:
+        return in_bulk.astype(np.int64)
+    verdicts: Ints = plugin.filter_all(data, state, i)[nodes].astype(np.int64)
+    if changes.pods.size:
+        verdicts[changes.positions[changes.signs < 0]] = UNKNOWN
+        for k in set(changes.positions[verdicts[changes.positions] != UNKNOWN].tolist()):
+            fork = plugin.fork(data, state, i, int(nodes[k]))
+            add_nominees(plugin, fork, state.nominations.competitors_on(i, int(nodes[k])))
+            verdicts[k] = plugin.check(fork)
+    return verdicts
 
 
 class NodeFilter:
@@ -40,15 +83,17 @@ class NodeFilter:
                 continue
             self._forks.append((plugin, fork))
 
-    def add(self, j: int) -> None:
-        """Add pod j to the node."""
+    def add(self, *pods: int) -> None:
+        """Add pods to the node."""
         for plugin, fork in self._pod_dependent:
-            plugin.add(fork, j)
+            for j in pods:
+                plugin.add(fork, j)
 
-    def remove(self, j: int) -> None:
-        """Remove pod j from the node."""
+    def remove(self, *pods: int) -> None:
+        """Remove pods from the node."""
         for plugin, fork in self._pod_dependent:
-            plugin.remove(fork, j)
+            for j in pods:
+                plugin.remove(fork, j)
 
     def check(self) -> Status:
         """Filter the node as it is now."""
@@ -64,13 +109,11 @@ class NodeFilter:
         The second pass is needed because a required affinity must not depend on a pod that may never arrive.
         """
         if nominated.pods or nominated.n_without_requests:
-            for j in nominated.pods:
-                self.add(j)
-            self._take_slots(nominated.n_without_requests)
+            for plugin, fork in self._pod_dependent:
+                add_nominees(plugin, fork, nominated)
             status = self.check()
-            self._take_slots(-nominated.n_without_requests)
-            for j in nominated.pods:
-                self.remove(j)
+            for plugin, fork in self._pod_dependent:
+                add_nominees(plugin, fork, nominated, sign=-1)
             if not status.ok:
                 return status
         return self.check()
@@ -81,9 +124,11 @@ class NodeFilter:
             return self.run(nominated).ok
         return not any(plugin.check(fork) for plugin, fork in self._forks)
 
-    def _take_slots(self, count: int) -> None:
-        """Add this many pods without requests to the node, or remove them."""
-        if count:
-            for plugin, fork in self._pod_dependent:
-                if isinstance(plugin, NodeResourcesFit):
-                    plugin.take_slots(fork, count)
+
+def add_nominees(plugin: FilterPlugin, fork: Any, nominated: Nominees, sign: int = 1) -> None:
+    """Add a node's nominated pods to one filter's fork, or remove them if `sign` is -1."""
+    change = plugin.add if sign > 0 else plugin.remove
+    for j in nominated.pods:
+        change(fork, j)
+    if nominated.n_without_requests and isinstance(plugin, NodeResourcesFit):
+        plugin.take_slots(fork, sign * nominated.n_without_requests)

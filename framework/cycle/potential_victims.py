@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
+from ..index.caches import Dependency, cached, recently_used
 from ..state.dirty_nodes import NEVER
 from .importance import importance_of
 from .reprieve_order import protected, violating
@@ -160,23 +161,16 @@ class PotentialVictims:
         )
 
 
-class PotentialVictimsByPriority:
-    """A least-recently-used cache of `PotentialVictims`, keyed by the preemptor's priority."""
+def potential_victims(state: "State", i: int, pdb_tracker: "PdbTracker") -> PotentialVictims:
+    """Return the current potential victims of pod i."""
+    cluster, priority = state.cluster, state.cluster.pods[i].priority
+    victims = recently_used(
+        _by_priority(cluster), priority, lambda: PotentialVictims(cluster, priority), _MAX_PRIORITIES
+    )
+    victims.follow(state, pdb_tracker)
+    return victims
 
-    __slots__ = ("_cached",)
 
-    def __init__(self) -> None:
-        self._cached: dict[int, PotentialVictims] = {}
-
-    def of(self, state: "State", i: int, pdb_tracker: "PdbTracker") -> PotentialVictims:
-        """Return the current potential victims of pod i."""
-        cluster = state.cluster
-        priority = cluster.pods[i].priority
-        victims = self._cached.pop(priority, None)
-        if victims is None or victims.importance is not importance_of(cluster):
-            victims = PotentialVictims(cluster, priority)
-        if len(self._cached) >= _MAX_PRIORITIES:
-            del self._cached[next(iter(self._cached))]
-        self._cached[priority] = victims
-        victims.follow(state, pdb_tracker)
-        return victims
+@cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
+def _by_priority(cluster: "Cluster") -> dict[int, PotentialVictims]:
+    return {}

@@ -19,6 +19,7 @@ from collections import Counter
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Final, cast
 
 import numpy as np
@@ -33,7 +34,7 @@ from .candidate_cost import Candidate, CandidateCost, cost_of
 from .dry_runs import DryRuns, screen
 from .failure_groups import failure_keys
 from .filter_result import FilterResult
-from .group_victims import nodes_with_atomic_groups, units_of
+from .group_victims import lower_units_on, nodes_with_atomic_groups
 from .node_filter import NodeFilter
 from .pdb_tracker import PdbTracker
 from .reprieve_order import protected, violating
@@ -176,7 +177,7 @@ def preempt(
     for start in range(0, len(promising), batch_size):
         positions = promising[start : start + batch_size]
         nodes = potential[positions]
-        batch = DryRuns(framework, state, i, result, pdb_tracker, nodes, screening.subset(positions))
+        batch = DryRuns(framework, nodes, screening.subset(positions))
         search.add_batch(nodes, batch)
         if search.is_finished:
             break
@@ -295,85 +296,32 @@ def dry_run(
     framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
 ) -> Candidate | Status:
     """Return the victims on node n, or a status if no eviction there helps."""
-    has_atomic_group = nodes_with_atomic_groups(framework.cluster, state)
-    if has_atomic_group is not None and has_atomic_group[n]:
-        return _dry_run_of_units(framework, state, i, n, result, pdb_tracker)
-    pods = framework.cluster.pods
-    priority = pods[i].priority
-    lower = [j for j in state.pods_on(n) if pods[j].priority < priority]
-    if not lower:
-        return NO_VICTIMS
-    node = NodeFilter(framework.cluster, state, result.cycle_state, n)
-    nominated = state.nominations.competitors_on(i, n)
-    for j in lower:
-        node.remove(j)
-    status = node.run(nominated)
-    if not status.ok:
-        return status
-    lower.sort(key=lambda j: (-pods[j].priority, pods[j].start))
-    protected_pods = protected(framework.cluster, state, lower, priority, pdb_tracker)
-    if protected_pods:
-        for j in protected_pods:
-            node.add(j)
-        if not node.passes(nominated):
-            return protected_victims_status(framework.cluster, protected_pods)
-        lower = [j for j in lower if j not in protected_pods]
-    violating_pods = violating(framework.cluster, state, lower, priority, pdb_tracker)
-    victims: list[int] = []
-    violations = 0
-    for j in sorted(lower, key=lambda j: j not in violating_pods):  # violating pods are reprieved first
-        node.add(j)
-        if not node.passes(nominated):
-            node.remove(j)
-            victims.append(j)
-            if j in violating_pods:
-                violations += 1
-    if not victims:
-        # With all pods back the node is as it was when Filter rejected it.
-        raise InternalError(f"{pods[i].key}: node {framework.cluster.node_names[n]} passes without a victim")
-    victims.sort(key=lambda j: (-pods[j].priority, pods[j].start))
-    return Candidate(n, tuple(victims), violations)
-
-
-def _dry_run_of_units(
-    framework: "Framework", state: "State", i: int, n: int, result: FilterResult, pdb_tracker: PdbTracker
-) -> Candidate | Status:
-    """Find the victims on a node with a pod that is evicted with its group, as `dry_run` does."""
     cluster, pods = framework.cluster, framework.cluster.pods
     priority = pods[i].priority
-    all_units = [unit for unit in units_of(cluster, state, state.pods_on(n)) if unit.priority < priority]
-    if not all_units:
+    units = lower_units_on(state, n, priority)
+    if not units:
         return NO_VICTIMS
-    protected_pods = protected(
-        cluster, state, [j for unit in all_units for j in unit.pods], priority, pdb_tracker
-    )
-    lower = [unit for unit in all_units if protected_pods.isdisjoint(unit.pods)]
     node = NodeFilter(cluster, state, result.cycle_state, n)
     nominated = state.nominations.competitors_on(i, n)
-    on_node = {unit: [j for j in unit.pods if state.node_of[j] == n] for unit in all_units}
-    for unit in all_units:
-        for j in on_node[unit]:
-            node.remove(j)
+    node.remove(*chain.from_iterable(units.values()))
     status = node.run(nominated)
     if not status.ok:
         return status
-    for unit in all_units:
-        if unit not in lower:  # it has a protected pod, so it stays
-            for j in on_node[unit]:
-                node.add(j)
-    if protected_pods and not node.passes(nominated):
-        return protected_victims_status(cluster, protected_pods)
-    violating_pods = violating(
-        cluster, state, [j for unit in lower for j in unit.pods], priority, pdb_tracker
-    )
-    victims: list[int] = []
-    for unit in sorted(lower, key=lambda unit: violating_pods.isdisjoint(unit.pods)):
-        for j in on_node[unit]:
-            node.add(j)
+    if protected_pods := protected(cluster, state, list(chain.from_iterable(units)), priority, pdb_tracker):
+        for unit in [unit for unit in units if not protected_pods.isdisjoint(unit)]:
+            node.add(*units.pop(unit))
         if not node.passes(nominated):
-            for j in on_node[unit]:
-                node.remove(j)
-            victims += unit.pods
+            return protected_victims_status(cluster, protected_pods)
+    violating_pods = violating(cluster, state, list(chain.from_iterable(units)), priority, pdb_tracker)
+    victims: list[int] = []
+    for unit in sorted(units, key=violating_pods.isdisjoint):  # violating pods are reprieved first
+        node.add(*units[unit])
+        if not node.passes(nominated):
+            node.remove(*units[unit])
+            victims += unit
+    if not victims:
+        # With all pods back the node is as it was when Filter rejected it.
+        raise InternalError(f"{pods[i].key}: node {cluster.node_names[n]} passes without a victim")
     victims.sort(key=lambda j: (-pods[j].priority, pods[j].start))
     return Candidate(n, tuple(victims), len(violating_pods.intersection(victims)))
 

@@ -8,15 +8,15 @@ A *relevant* pod is one that matters to a filter other than NodeResourcesFit, an
 nominated to a node. In array shapes, K counts the nodes of a call and M the pods that leave them.
 """
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
+from .node_filter import NO_CHANGES, UNKNOWN, verdicts_after
 
 if TYPE_CHECKING:
-    from ..plugins.base import FilterPlugin
     from ..state.state import State
     from .filter_result import FilterResult
     from .nominated_pods import RelevantPods
@@ -59,48 +59,24 @@ def rejected_after_removal(
         Whether the nodes that are not in `failed` are certain to pass. If false, this is certain only for
         the nodes from which no pod leaves.
     """
-    # A change is (pods, their nodes' positions, signs): -1 removes a pod and 1 adds it. The preemptor must
-    # pass after each change, that is, both without and with the nominated pods.
-    removals = np.full(len(leaving), -1, dtype=np.int64)
-    changes = [(leaving, positions, removals)]
+    # The preemptor must pass both without and with the nominated pods.
+    passes = [NO_CHANGES.plus(leaving, positions, -1)]
     nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
     if nominees.size:
-        changed_pods = np.concatenate((leaving, nominees))
-        changed_positions = np.concatenate((positions, nominee_positions))
-        signs = np.concatenate((removals, np.ones(len(nominees), dtype=np.int64)))
-        changes.append((changed_pods, changed_positions, signs))
-    has_changes = leaving.size or nominees.size
-    affected_filters = relevant.filters if relevant is not None and has_changes else frozenset()
+        passes.append(passes[0].plus(nominees, nominee_positions, 1))
     failed = np.zeros(len(nodes), dtype=np.bool_)
     exact = True
     for plugin, data in result.cycle_state.active_filters:
         if isinstance(plugin, NodeResourcesFit) or plugin.name in ignored_filters:
             continue
-        if plugin.name not in affected_filters:  # the changes cannot alter its verdicts
+        if relevant is None or plugin.name not in relevant.filters or not passes[-1].pods.size:
             failed |= ~plugin.passing(data, state, i)[nodes]
             continue
-        results = [plugin.filter_after_changes(data, nodes, *change) for change in changes]
-        for verdicts in results:
-            if verdicts is not None:
-                failed |= verdicts != 0
-        if any(verdicts is None for verdicts in results):
-            # The filter cannot evaluate a change in bulk, so only nodes that no pod leaves are decided.
-            exact = False
-            no_pod_leaves = np.bincount(positions, minlength=len(nodes)) == 0
-            failed |= no_pod_leaves & ~plugin.passing(data, state, i)[nodes]
-            # Those that pass so far must also pass with their nominees, which takes a check of each node.
-            has_nominees = np.bincount(nominee_positions, minlength=len(nodes)) > 0
-            for k in np.flatnonzero(no_pod_leaves & has_nominees & ~failed).tolist():
-                failed[k] = _rejects_with_nominees(plugin, data, state, i, int(nodes[k]))
+        for changes in passes:
+            verdicts = verdicts_after(plugin, data, state, i, nodes, changes)
+            failed |= verdicts > 0
+            exact = exact and UNKNOWN not in verdicts
     return failed, exact
-
-
-def _rejects_with_nominees(plugin: "FilterPlugin", data: Any, state: "State", i: int, n: int) -> bool:
-    """Whether a filter rejects pod i once the nominees of equal or higher priority are on node n."""
-    fork = plugin.fork(data, state, i, n)
-    for j in state.nominations.competitors_on(i, n).pods:
-        plugin.add(fork, j)
-    return plugin.check(fork) != 0
 
 
 def relevant_nominees(

@@ -29,19 +29,18 @@ from ..plugins.node_affinity import NodeAffinity
 from ..plugins.queue_quota import QueueQuota
 from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
-from .capacity_dry_runs import CapacityDryRunsByClass
 from .class_view import ClassView, ClassViews
 from .cycle_state import OUTSIDE, PASSED, CachedPreFilter, CycleState
 from .filter_result import STATUS_OUTSIDE, FilterResult
 from .node_filter import NodeFilter
 from .nominated_pods import NominatedPods, RelevantPods
-from .potential_victims import PotentialVictimsByPriority
 from .static_masks import StaticMasks
 
 if TYPE_CHECKING:
     from ..dra.allocation import Allocation
     from ..index.cluster import Cluster
     from ..state.state import State
+    from .capacity_dry_runs import CapacityDryRuns
 
 _MAX_RELEVANT_PODS: Final = 2**21
 """The number of pods that `Framework.relevant_pods` caches over all classes before it is cleared."""
@@ -62,8 +61,8 @@ class Framework:
     ----------
     cluster : Cluster
     profile : Profile
-    potential_victims : PotentialVictimsByPriority
-    capacity_dry_runs : CapacityDryRunsByClass
+    capacity_dry_runs : dict
+        The cache of `shared_runs`.
     last_failed : bool
         Whether the latest cycle found no node, so that the next one will probably need all verdicts too.
     """
@@ -95,6 +94,7 @@ class Framework:
             LostScore(cluster, p.name) if p.name in without_score_state else p for p in plugins_at(SCORE)
         )
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
+        self._sequential_filters = {p for p in self._filters if p.skips_rejected_nodes}
         self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
         # The plugins whose `pre_filter` method is called, in order. That includes the filters that have no
@@ -110,14 +110,13 @@ class Framework:
         self._static_masks = StaticMasks(
             cluster, self._binding, self._pre_filter_order, self._filters, self._pre_filters
         )
-        self._cached_pre_filters: dict[int, CachedPreFilter | None] = {}
+        self._cached_pre_filters: dict[int, CachedPreFilter] = {}
         self._last: _LatestPreFilter | None = None
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
-        self.potential_victims = PotentialVictimsByPriority()
         self.last_failed = False
-        self.capacity_dry_runs = CapacityDryRunsByClass()
+        self.capacity_dry_runs: dict[Hashable, CapacityDryRuns] = {}
 
     def pre_filter(self, state: "State", i: int) -> CycleState:
         """Run PreFilter for pod i.
@@ -131,62 +130,41 @@ class Framework:
             return last.result
         cycle = CycleState(i)
         claimless_class = self.cluster.pods[i].cls_ignoring_claims
-        if claimless_class in self._cached_pre_filters:
-            cached_part = self._cached_pre_filters[claimless_class]
-        else:
-            cached_part = self._cache_pre_filters(state, i)
-        plugins_to_run = self._pre_filter_order
-        if cached_part is not None:
-            cycle.excluded_nodes = cached_part.excluded_nodes
-            plugins_to_run = cached_part.stateful
-        data_by_plugin: dict[str, Any] = {}
-        for plugin in plugins_to_run:
+        if claimless_class not in self._cached_pre_filters:
+            self._cached_pre_filters[claimless_class] = self._constant_pre_filters(state, i)
+        constant_data, stateful, cycle.excluded_nodes = self._cached_pre_filters[claimless_class]
+        data_by_plugin = constant_data.copy()
+        for plugin in stateful:
             data = plugin.pre_filter(state, i)
             if isinstance(data, Status):
                 cycle.rejected = data
                 if data.code in (Code.UNRESOLVABLE, Code.ERROR):
                     break
             elif data is not None:
-                data_by_plugin[plugin.name] = data
-        if cached_part is not None:
-            cycle.active_filters, cycle.filters_sequentially = cached_part.with_data(data_by_plugin)
-        else:
-            cycle.active_filters = [
-                (plugin, data_by_plugin[plugin.name])
-                for plugin in self._filters
-                if plugin.name in data_by_plugin
-            ]
-            cycle.filters_sequentially = any(
-                plugin.skips_rejected_nodes for plugin, _ in cycle.active_filters
-            )
+                data_by_plugin[plugin] = data
+        cycle.active_filters = [(p, data_by_plugin[p]) for p in self._filters if p in data_by_plugin]
+        cycle.filters_sequentially = not self._sequential_filters.isdisjoint(data_by_plugin)
         self._last = _LatestPreFilter(state.version, cls, cycle)
         return cycle
 
-    def _cache_pre_filters(self, state: "State", i: int) -> CachedPreFilter | None:
-        """Run and cache the PreFilters that do not depend on the state; None if one rejects pod i.
+    def _constant_pre_filters(self, state: "State", i: int) -> CachedPreFilter:
+        """Run the PreFilters that do not depend on the state.
 
         A rejection is not cached, because an earlier plugin may reject the pod first. The result for
         ResourceClaims always depends on the state, so pods that differ only in their claims
         (`PodInfo.cls_ignoring_claims`) share an entry.
         """
-        cls = self.cluster.pods[i].cls_ignoring_claims
-        stateless = [plugin for plugin in self._pre_filter_order if plugin.is_state_independent(i)]
-        results = {plugin.name: plugin.pre_filter(state, i) for plugin in stateless}
+        results = {p: p.pre_filter(state, i) for p in self._pre_filter_order if p.is_state_independent(i)}
         if any(isinstance(data, Status) for data in results.values()):
-            self._cached_pre_filters[cls] = None
-        else:
-            data_by_plugin = {name: data for name, data in results.items() if data is not None}
-            stateful = [plugin for plugin in self._pre_filter_order if plugin not in stateless]
-            excluded_nodes = self._excluded_nodes(i, data_by_plugin)
-            self._cached_pre_filters[cls] = CachedPreFilter(
-                self._filters, excluded_nodes, data_by_plugin, stateful
-            )
-        return self._cached_pre_filters[cls]
+            return CachedPreFilter({}, self._pre_filter_order)
+        data_by_plugin = {plugin: data for plugin, data in results.items() if data is not None}
+        stateful = [plugin for plugin in self._pre_filter_order if plugin not in results]
+        return CachedPreFilter(data_by_plugin, stateful, self._excluded_nodes(i, data_by_plugin))
 
-    def _excluded_nodes(self, i: int, data_by_plugin: Mapping[str, Any]) -> Bools | None:
+    def _excluded_nodes(self, i: int, data_by_plugin: Mapping[FilterPlugin, Any]) -> Bools | None:
         """Return the nodes that are not filtered because pod i's node affinity lists others by name."""
         for plugin in self._pre_filters:
-            if isinstance(plugin, NodeAffinity) and plugin.name in data_by_plugin:
+            if isinstance(plugin, NodeAffinity) and plugin in data_by_plugin:
                 listed_nodes = plugin.nodes(i)
                 return None if listed_nodes is None else ~listed_nodes
         return None
@@ -210,30 +188,36 @@ class Framework:
         n_nodes = self.cluster.n_nodes
         rejected_by = np.full(n_nodes, PASSED, dtype=np.int8)
         verdicts = np.zeros(n_nodes, dtype=np.uint8)
-        if cycle.rejected is None:
-            if cycle.excluded_nodes is not None:
-                rejected_by[cycle.excluded_nodes] = OUTSIDE
-            passed = rejected_by == PASSED
-            for k, (plugin, data) in enumerate(cycle.active_filters):
-                plugin_verdicts = plugin.filter_passed(
-                    data, state, i, passed if within is None else passed & within
-                )
-                if np.count_nonzero(plugin_verdicts):
-                    rejected = np.logical_and(plugin_verdicts, passed).nonzero()[0]
-                    rejected_by[rejected] = k
-                    verdicts[rejected] = plugin_verdicts[rejected]
-                    passed[rejected] = False
-        if not (nominated and state.nominated and cycle.rejected is None):
+        if cycle.rejected is not None:
             return FilterResult(cycle, state, rejected_by, verdicts)
-        nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
-        # Most nodes are filtered again with their nominated pods in bulk, and the rest one by one.
-        unchecked = nominated_pods.update_verdicts(state, rejected_by, verdicts)
-        result = FilterResult(cycle, state, rejected_by, verdicts, nominated_pods)
-        for n in unchecked.tolist():
-            status = NodeFilter(self.cluster, state, cycle, n).run(state.nominations.competitors_on(i, n))
-            if not status.ok:
-                result.override(n, status)
-        return result
+        if cycle.excluded_nodes is not None:
+            rejected_by[cycle.excluded_nodes] = OUTSIDE
+        passed = rejected_by == PASSED
+
+        def run(k: int, nominees: NominatedPods | None) -> None:
+            plugin, data = cycle.active_filters[k]
+            results = None if nominees is None else nominees.verdicts(plugin, data)
+            if results is None:
+                results = plugin.filter_passed(data, state, i, passed if within is None else passed & within)
+            if np.count_nonzero(results):
+                rejected = np.logical_and(results, passed).nonzero()[0]
+                rejected_by[rejected] = k
+                verdicts[rejected] = results[rejected]
+                passed[rejected] = False
+
+        nominees = (
+            NominatedPods(state, i, self.relevant_pods(cycle)) if nominated and state.nominated else None
+        )
+        for k in range(len(cycle.active_filters)):
+            run(k, nominees)
+        if nominees is None:
+            return FilterResult(cycle, state, rejected_by, verdicts)
+        with_nominees = (nominees.usage.count > 0) & ~passed
+        for k, (plugin, _) in enumerate(cycle.active_filters):
+            if plugin.name in nominees.filters and passed.any():
+                run(k, None)
+        nominees_on = state.nominations.frozen_competitors(i)
+        return FilterResult(cycle, state, rejected_by, verdicts, with_nominees, nominees_on)
 
     def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
@@ -333,23 +317,10 @@ class Framework:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
         if state.nominated and passed.any():
-            return self._passing_with_nominees(state, i, cycle, passed)
-        return passed
-
-    def _passing_with_nominees(self, state: "State", i: int, cycle: CycleState, passed: Bools) -> Bools:
-        """Return the nodes in `passed` (bool[N]) that still pass once their nominated pods are added."""
-        nominated_pods = NominatedPods(state, i, cycle, self.relevant_pods(cycle))
-        passed = passed.copy()
-        passed[nominated_pods.without_capacity(state, passed)] = False
-        # On *mixed* nodes, the nominated pods also matter to filters other than NodeResourcesFit.
-        mixed_nodes = nominated_pods.mixed_nodes
-        bulk_verdicts = nominated_pods.filter_mixed(state)
-        if bulk_verdicts is not None:
-            passed[mixed_nodes[bulk_verdicts.rejected_by != PASSED]] = False
-        else:  # some filter can only check one node at a time
-            for n in mixed_nodes[passed[mixed_nodes]].tolist():
-                nominees = state.nominations.competitors_on(i, n)
-                passed[n] = NodeFilter(self.cluster, state, cycle, n).passes(nominees)
+            nominees = NominatedPods(state, i, self.relevant_pods(cycle))
+            for plugin, data in cycle.active_filters:
+                if (verdicts := nominees.verdicts(plugin, data)) is not None:
+                    passed = passed & (verdicts == 0)
         return passed
 
     def best_node_if_feasible(self, view: ClassView, state: "State", i: int) -> int | None:
@@ -382,15 +353,8 @@ class Framework:
         if view.error is not None:
             return view.error
         # The view has the sum of the scores that depend on one node only. The others are computed here.
-        total: Ints = view.local_scores(nodes)
-        for plugin in view.relative_scorers:
-            data = plugin.pre_score(state, i, nodes)
-            if isinstance(data, Status):
-                return data
-            if data is not None:
-                raw = plugin.score(data, state, i, nodes)
-                total += plugin.normalize(data, raw) * self.profile.weights[plugin.name]
-        return total
+        scores = self.score(state, i, nodes, view.relative_scorers)
+        return scores if isinstance(scores, Status) else sum(scores.values(), view.local_scores(nodes))
 
     def follow_taints(self, nodes: Ints) -> None:
         """Update the cached results after the hard taints or cordons of the given nodes have changed.
@@ -413,8 +377,10 @@ class Framework:
         """Return where pod i passes the filters that do not depend on other pods; bool[N], shared."""
         return self._static_masks.of(i)
 
-    def score(self, state: "State", i: int, nodes: Ints) -> dict[str, Ints] | Status:
-        """Score feasible nodes for pod i.
+    def score(
+        self, state: "State", i: int, nodes: Ints, scorers: list[ScorePlugin] | None = None
+    ) -> dict[str, Ints] | Status:
+        """Score feasible nodes for pod i, by default with all of the profile's scorers.
 
         Returns
         -------
@@ -423,16 +389,13 @@ class Framework:
             `Status` where a plugin ended the cycle with an error.
         """
         scores: dict[str, Ints] = {}
-        ready: list[tuple[ScorePlugin, Any]] = []
-        for plugin in self._scores:
+        for plugin in self._scores if scorers is None else scorers:
             data = plugin.pre_score(state, i, nodes)
             if isinstance(data, Status):
                 return data
             if data is not None:
-                ready.append((plugin, data))
-        for plugin, data in ready:
-            raw = plugin.score(data, state, i, nodes)
-            scores[plugin.name] = plugin.normalize(data, raw) * self.profile.weights[plugin.name]
+                raw = plugin.score(data, state, i, nodes)
+                scores[plugin.name] = plugin.normalize(data, raw) * self.profile.weights[plugin.name]
         return scores
 
     def raw_score(self, name: str, i: int, nodes: Ints) -> Ints:

@@ -36,6 +36,7 @@ class CacheOwner(Protocol):
 Owner = TypeVar("Owner", bound=CacheOwner)
 Arguments = TypeVarTuple("Arguments")
 T = TypeVar("T")
+Key = TypeVar("Key")
 
 # The dependencies of each cached function and attribute. They are stored as integers, because operations on
 # flags are slow and a simulation invalidates caches in most of its steps.
@@ -113,3 +114,13 @@ def invalidate(owner: CacheOwner, changed: Dependency) -> None:
     for name, dependencies in _ATTRIBUTES.items():
         if dependencies & mask:
             vars(owner).pop(name, None)
+
+
+def recently_used(cache: dict[Key, T], key: Key, make: Callable[[], T], max_size: int) -> T:
+    """Return an entry, made if it is missing. A full cache drops its least recently used one."""
+    # Removing and reinserting the entry keeps the dictionary in order of last use.
+    value = cache.pop(key) if key in cache else make()
+    if len(cache) >= max_size:
+        del cache[next(iter(cache))]
+    cache[key] = value
+    return value

@@ -14,7 +14,7 @@ most_allocated.go, requested_to_capacity_ratio.go).
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, ClassVar, Final, cast
+from typing import TYPE_CHECKING, ClassVar, Final, cast
 
 import numpy as np
 
@@ -33,8 +33,6 @@ from ..rules.scored_resources import Amounts, ScoredResources
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
-    from numpy.typing import NDArray
-
     from ..index.cluster import Cluster
     from ..state.nominations import NominatedUsage
     from ..state.state import State
@@ -198,12 +196,6 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         fork.slots += 1
         for k, r in enumerate(fork.requests.rows):
             fork.free[k] += usage[r]
-
-    def take(self, fork: _Fork, usage: "NDArray[Any]", count: int) -> None:
-        """Subtract the total usage of `count` pods, by cluster resource, from the free capacity."""
-        fork.slots -= count
-        for k, r in enumerate(fork.requests.rows):
-            fork.free[k] -= int(usage[r])
 
     def take_slots(self, fork: _Fork, count: int) -> None:
         """Add this many pods without requests to the node, or remove them."""

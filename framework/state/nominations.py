@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 import numpy as np
 
 from ..definitions.arrays import Ints
-from ..index.caches import Dependency, cached
+from ..index.caches import Dependency, cached, recently_used
 from .dirty_nodes import DirtyNodes
 
 if TYPE_CHECKING:
@@ -133,9 +133,9 @@ class Nominations:
         """Return pod i's competitors on node n."""
         return self._competitors(i, self._pods_on.get(n, ()), self.in_flight)
 
-    def frozen_competitors(self, i: int, nodes: Iterable[int]) -> Callable[[int], Nominees]:
-        """Return `competitors_on` as a function of the node, frozen at the current nominations of `nodes`."""
-        pods_on = {n: self._pods_on[n] for n in nodes}
+    def frozen_competitors(self, i: int) -> Callable[[int], Nominees]:
+        """Return `competitors_on` as a function of the node, frozen at the current nominations."""
+        pods_on = self._pods_on.copy()
         in_flight = self.in_flight
         return lambda n: self._competitors(i, pods_on.get(n, ()), in_flight)
 
@@ -167,13 +167,12 @@ class Nominations:
     def competing_usage(self, i: int) -> NominatedUsage:
         """Return the total usage, by node, of pod i's competitors; read-only."""
         min_priority = self._pods[i].priority
-        # Removing and reinserting the entry keeps the dictionary in order of last use.
-        total = self._usage_by_min_priority.pop(min_priority, None)
-        if total is None:
-            total = self._total_usage(min_priority)
-            if len(self._usage_by_min_priority) >= _MAX_PRIORITIES:
-                del self._usage_by_min_priority[next(iter(self._usage_by_min_priority))]
-        self._usage_by_min_priority[min_priority] = total
+        total = recently_used(
+            self._usage_by_min_priority,
+            min_priority,
+            lambda: self._total_usage(min_priority),
+            _MAX_PRIORITIES,
+        )
         if i in self.node_of and self._priority(i) >= min_priority:  # pod i ignores its own nomination
             total = NominatedUsage(total.usage.copy(), total.count.copy())
             total.change(self.node_of[i], self._usage_of(i), -1)

@@ -19,7 +19,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle import runtime
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.cycle import apply, schedule_one
-from kubestow.framework.cycle.dry_runs import DryRuns
+from kubestow.framework.cycle.dry_runs import DryRuns, screen
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt
 from kubestow.framework.cycle.runtime import framework_for
@@ -62,9 +62,9 @@ class Attempt:
         return preemption.best, preemption.message(self.cluster_index.n_nodes)
 
     def batched_runs(self):
-        return DryRuns(
-            self.framework, self.state, self.i, self.result, self.pdb_tracker, self.resolvable_nodes
-        )
+        nodes = self.resolvable_nodes
+        screening = screen(self.framework, self.state, self.i, self.result, self.pdb_tracker, nodes)
+        return DryRuns(self.framework, nodes, screening)
 
     def check_agreement(self):
         """Compare each node and the final choice; return on how many nodes the batch finds victims."""
