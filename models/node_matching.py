@@ -57,6 +57,5 @@ def selects(pod: Pod, node: Node) -> bool:
     labels = node.metadata.labels
     if any(labels.get(key) != value for key, value in pod.spec.node_selector.items()):
         return False
-    affinity = pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
+    required = pod.spec.required_node_affinity
     return required is None or required.matches(labels, node.name)

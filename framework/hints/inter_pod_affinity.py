@@ -10,32 +10,16 @@ Source: kube-scheduler 1.34.1 plugins/interpodaffinity/plugin.go.
 """
 
 from collections.abc import Hashable, Sequence
-from dataclasses import dataclass
 from typing import ClassVar
 
 from ...models.kubernetes.affinity import PodAffinity, PodAffinityTerm
-from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
+from ..index.affinity import AffinityTerm, parse_term
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
-from .parsing import parsed
-
-
-@dataclass(frozen=True, slots=True)
-class _Term:
-    """A required term; a selector of None matches nothing."""
-
-    topology_key: str
-    selector: CompiledSelector | None
-    namespaces: frozenset[str]
-    all_namespaces: bool
-
-    def matches(self, pod: Pod) -> bool:
-        if self.selector is None or not (self.all_namespaces or pod.namespace in self.namespaces):
-            return False
-        return self.selector.matches(pod.metadata.labels)
+from .parsing import require_parsable
 
 
 class InterPodAffinity(HintPlugin):
@@ -103,7 +87,7 @@ def _required(side: PodAffinity | None) -> tuple[PodAffinityTerm, ...]:
     return side.required if side is not None else ()
 
 
-def _parse(pod: Pod, terms: Sequence[PodAffinityTerm]) -> list[_Term]:
+def _parse(pod: Pod, terms: Sequence[PodAffinityTerm]) -> list[AffinityTerm]:
     """Parse terms of a pod.
 
     Raises
@@ -111,21 +95,16 @@ def _parse(pod: Pod, terms: Sequence[PodAffinityTerm]) -> list[_Term]:
     HintError
         If a selector cannot be parsed.
     """
-    result: list[_Term] = []
     for term in terms:
-        namespaces = frozenset(term.namespaces)
-        if not namespaces and term.namespace_selector is None:
-            namespaces = frozenset((pod.namespace,))
-        selector = parsed(term.label_selector)
-        namespace_selector = parsed(term.namespace_selector)
-        all_namespaces = namespace_selector is not None and namespace_selector.matches({})
-        result.append(_Term(term.topology_key, selector, namespaces, all_namespaces))
-    return result
+        require_parsable(term.label_selector, term.namespace_selector)
+    return [parse_term(term, pod.namespace, namespaces={}) for term in terms]
 
 
-def _all_match(terms: Sequence[_Term], pod: Pod) -> bool:
-    return bool(terms) and all(term.matches(pod) for term in terms)
+def _all_match(terms: Sequence[AffinityTerm], pod: Pod) -> bool:
+    return bool(terms) and all(
+        term.matches_existing_pod(pod.namespace, pod.metadata.labels) for term in terms
+    )
 
 
-def _domain(term: _Term, node: Node | None) -> str | None:
+def _domain(term: AffinityTerm, node: Node | None) -> str | None:
     return None if node is None else node.metadata.labels.get(term.topology_key)

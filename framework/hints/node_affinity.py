@@ -29,9 +29,7 @@ class NodeAffinity(HintPlugin):
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the pod's nodeSelector and required affinity."""
-        affinity = pod.spec.affinity
-        node_affinity = affinity.node_affinity if affinity else None
-        required = node_affinity.required if node_affinity else None
+        required = pod.spec.required_node_affinity
         return (
             tuple(sorted(pod.spec.node_selector.items())),
             None if required is None else required.compiled,
@@ -57,7 +55,5 @@ def _matches_required(pod: Pod, node: Node) -> bool:
     labels = node.metadata.labels
     if any(labels.get(key) != value for key, value in pod.spec.node_selector.items()):
         return False
-    affinity = pod.spec.affinity
-    node_affinity = affinity.node_affinity if affinity else None
-    required = node_affinity.required if node_affinity else None
+    required = pod.spec.required_node_affinity
     return required is None or matches_node(required, labels, node.name)

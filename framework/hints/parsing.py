@@ -4,34 +4,21 @@ Source: k8s.io/apimachinery pkg/labels/selector.go (NewRequirement), component-h
 scheduling/corev1/nodeaffinity.
 """
 
-import re
 from collections.abc import Iterable
-from typing import Final
 
 from ...models.kubernetes.label_selectors import (
-    CompiledSelector,
     LabelSelector,
     NodeSelector,
     NodeSelectorTerm,
     int64,
 )
+from ...models.validation.creation.names import label_value_error, qualified_name_error
 from .base import HintError
-
-_VALUE: Final = re.compile(r"(?:[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?")
-_NAME: Final = re.compile(r"[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
-_DOMAIN: Final = re.compile(r"[a-z0-9](?:[-a-z0-9]*[a-z0-9])?(?:\.[a-z0-9](?:[-a-z0-9]*[a-z0-9])?)*")
-
-
-def _key_parses(key: str) -> bool:
-    prefix, slash, name = key.rpartition("/")
-    if slash and not (_DOMAIN.fullmatch(prefix) and len(prefix) <= 253):
-        return False
-    return _NAME.fullmatch(name) is not None
 
 
 def _check(key: str, operator: str, values: Iterable[str]) -> None:
     values = tuple(values)
-    if not _key_parses(key):
+    if qualified_name_error(key):
         raise HintError(f"{key!r} is not a valid label key")
     if operator in ("In", "NotIn") and not values:
         raise HintError(f"{operator} on {key} has no values")
@@ -40,25 +27,21 @@ def _check(key: str, operator: str, values: Iterable[str]) -> None:
     if operator in ("Gt", "Lt") and not (len(values) == 1 and int64(values[0]) is not None):
         raise HintError(f"{operator} on {key} requires an integer")
     for value in values:
-        if not _VALUE.fullmatch(value):
+        if label_value_error(value):
             raise HintError(f"{value!r} is not a valid label value")
 
 
-def parsed(selector: LabelSelector | None) -> CompiledSelector | None:
-    """Compile a label selector; None, which matches nothing, stays None.
+def require_parsable(*selectors: LabelSelector | None) -> None:
+    """Check label selectors.
 
     Raises
     ------
     HintError
-        If upstream cannot parse it.
+        If upstream cannot parse one.
     """
-    if selector is None:
-        return None
-    for key, value in selector.match_labels.items():
-        _check(key, "In", (value,))
-    for item in selector.match_expressions:
-        _check(item.key, item.operator, item.values)
-    return selector.compiled
+    for selector in filter(None, selectors):
+        for item in selector.compiled.requirements:
+            _check(item.key, item.operator, item.values)
 
 
 def _check_term(term: NodeSelectorTerm) -> None:

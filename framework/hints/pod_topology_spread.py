@@ -6,12 +6,11 @@ changed; None before an addition and after a deletion. A node is *eligible* if i
 Source: kube-scheduler 1.34.1 plugins/podtopologyspread (plugin.go, common.go).
 """
 
-from collections.abc import Hashable, Mapping
-from dataclasses import dataclass
+from collections.abc import Hashable
 from typing import TYPE_CHECKING, ClassVar, cast
 
 from ...models.kubernetes.controllers import ReplicaSet, ReplicationController, Service, StatefulSet
-from ...models.kubernetes.label_selectors import CompiledSelector, requirement
+from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ...models.snapshot import Snapshot
@@ -20,20 +19,12 @@ from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.owners import DefaultSelectors
 from ..index.podinfo import EARLIEST
+from ..rules.spread import SpreadConstraint, parse_constraint
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
-from .parsing import parsed
+from .parsing import require_parsable
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import PodTopologySpreadArgs
-
-
-@dataclass(frozen=True, slots=True)
-class _Constraint:
-    """The fields of a hard constraint that the hints read; a selector of None matches nothing."""
-
-    topology_key: str
-    selector: CompiledSelector | None
-    honors_taints: bool
 
 
 class PodTopologySpread(HintPlugin):
@@ -70,7 +61,7 @@ class PodTopologySpread(HintPlugin):
             return ()
         return tuple(c for c in args.default_constraints if c.is_hard)
 
-    def _constraints(self, pod: Pod) -> tuple[_Constraint, ...]:
+    def _constraints(self, pod: Pod) -> tuple[SpreadConstraint, ...]:
         """Return the pod's hard constraints, its own or the profile's.
 
         Raises
@@ -78,25 +69,14 @@ class PodTopologySpread(HintPlugin):
         HintError
             If a selector cannot be parsed.
         """
-        if pod.spec.topology_spread_constraints:
-            explicit = (c for c in pod.spec.topology_spread_constraints if c.is_hard)
-            return tuple(
-                self._parse(c, _merged_selector(c, pod.metadata.labels, self._merge_keys)) for c in explicit
-            )
-        defaults = self._default_constraints()
-        if not defaults:
-            return ()
-        selector = self._default_selector(pod)
-        return () if selector.is_empty else tuple(self._parse(c, selector) for c in defaults)
-
-    @property
-    def _merge_keys(self) -> bool:
-        return self.gates.enabled("MatchLabelKeysInPodTopologySpread")
-
-    def _parse(self, constraint: TopologySpreadConstraint, selector: CompiledSelector | None) -> _Constraint:
-        honors = constraint.node_taints_policy == "Honor"
-        policies = self.gates.enabled("NodeInclusionPolicyInPodTopologySpread")
-        return _Constraint(constraint.topology_key, selector, honors and policies)
+        constraints, selector = pod.spec.topology_spread_constraints, None
+        if not constraints and (defaults := self._default_constraints()):
+            selector = self._default_selector(pod)
+            constraints = () if selector.is_empty else defaults
+        require_parsable(*(c.label_selector for c in constraints if c.is_hard))
+        return tuple(
+            parse_constraint(c, k, pod, self.gates, selector) for k, c in enumerate(constraints) if c.is_hard
+        )
 
     def _default_selector(self, pod: Pod) -> CompiledSelector:
         # `DefaultSelectors` reads services and controllers from a snapshot, so wrap the current ones in one.
@@ -122,7 +102,7 @@ class PodTopologySpread(HintPlugin):
         if (
             identity(new) == identity(pod)
             and old.spec.tolerations != new.spec.tolerations
-            and any(c.honors_taints for c in constraints)
+            and any(c.taints_policy == "Honor" for c in constraints)
         ):
             return queue("the pod's own tolerations changed, and a constraint honors taints")
         if any(_matches((c,), old) != _matches((c,), new) for c in constraints):
@@ -155,26 +135,15 @@ def _may_count_for(other: Pod, pod: Pod) -> bool:
     return other.namespace == pod.namespace and bool(other.spec.node_name)
 
 
-def _merged_selector(
-    constraint: TopologySpreadConstraint, labels: Mapping[str, str], merge_keys: bool
-) -> CompiledSelector | None:
-    """Return a constraint's selector with the pod's values of its `matchLabelKeys`."""
-    selector = parsed(constraint.label_selector)
-    if selector is None or not merge_keys:
-        return selector
-    extra = (requirement(key, "In", (labels[key],)) for key in constraint.match_label_keys if key in labels)
-    return selector.and_also(*extra)
-
-
-def _matches(constraints: tuple[_Constraint, ...], pod: Pod | None) -> bool:
+def _matches(constraints: tuple[SpreadConstraint, ...], pod: Pod | None) -> bool:
     return pod is not None and any(
         c.selector is not None and c.selector.matches(pod.metadata.labels) for c in constraints
     )
 
 
-def _has_keys(constraints: tuple[_Constraint, ...], node: Node) -> bool:
+def _has_keys(constraints: tuple[SpreadConstraint, ...], node: Node) -> bool:
     return all(c.topology_key in node.metadata.labels for c in constraints)
 
 
-def _domain(constraint: _Constraint, node: Node) -> str | None:
+def _domain(constraint: SpreadConstraint, node: Node) -> str | None:
     return node.metadata.labels.get(constraint.topology_key)

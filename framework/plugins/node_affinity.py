@@ -48,17 +48,13 @@ class NodeAffinity(StaticFilter, ScorePlugin):
         super().__init__(cluster, args)
         self._added = cast("NodeAffinityArgs", args).added_affinity
 
-    def _required(self, i: int) -> NodeSelector | None:
-        affinity = _node_affinity(self.cluster, i)
-        return affinity.required if affinity else None
-
     def _added_required(self) -> NodeSelector | None:
         return self._added.required if self._added else None
 
     def verdicts(self, i: int) -> Verdicts | Status | None:
         """Filter every node; skip a pod without requirements, and reject one whose terms conflict."""
         spec = self.cluster.pods[i].pod.spec
-        required, added = self._required(i), self._added_required()
+        required, added = spec.required_node_affinity, self._added_required()
         if not spec.node_selector and required is None and self._added is None:
             return None
         if required is not None and _named_nodes(required) == frozenset():
@@ -84,7 +80,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
                 requirement(key, "In", (value,)) for key, value in sorted(spec.node_selector.items())
             ]
             failed = [item for item in requirements if not item.matches(labels)]
-            selector = self._required(i)
+            selector = spec.required_node_affinity
         if selector is not None and not selector.compiled.matches(labels, name):
             failed += _nearest(selector.compiled.terms, labels)
         return tuple(
@@ -101,7 +97,7 @@ class NodeAffinity(StaticFilter, ScorePlugin):
 
         The filters run only on these nodes.
         """
-        required = self._required(i)
+        required = self.cluster.pods[i].pod.spec.required_node_affinity
         named = _named_nodes(required) if required is not None else None
         if named is None:
             return None

@@ -9,7 +9,7 @@ Sources: kube-scheduler 1.34.1 plugins/podtopologyspread (common.go, filtering.g
 KEP-3094, KEP-3243, KEP-3990.
 """
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, cast
 
@@ -18,7 +18,7 @@ import numpy as np
 from ...models.kubernetes.config import PodTopologySpreadArgs
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector, requirement
-from ...models.kubernetes.pod import TopologySpreadConstraint
+from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
@@ -87,23 +87,21 @@ class SpreadConstraint:
         return self.when == HARD and not self.fallen_back
 
 
-def _parse(
+def parse_constraint(
     constraint: TopologySpreadConstraint,
     index: int,
-    info: PodInfo,
+    pod: Pod,
     gates: FeatureGates,
     selector: CompiledSelector | None = None,
+    criteria_met: frozenset[str] = frozenset(),
 ) -> SpreadConstraint:
     """Parse a constraint; `selector` overrides the one that it has (default constraints)."""
+    labels = pod.metadata.labels
     if selector is None and constraint.label_selector is not None:
         selector = constraint.label_selector.compiled
         if constraint.match_label_keys and gates.enabled("MatchLabelKeysInPodTopologySpread"):
-            selector = selector.and_also(
-                *(
-                    requirement(key, "In", (value,))
-                    for key, value in _match_label_values(constraint, info.labels)
-                )
-            )
+            keys = (key for key in constraint.match_label_keys if key in labels)
+            selector = selector.and_also(*(requirement(key, "In", (labels[key],)) for key in keys))
     honours_policies = gates.enabled("NodeInclusionPolicyInPodTopologySpread")
     may_fall_back = gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard
     criteria = constraint.fallback_criteria if may_fall_back else ()
@@ -117,17 +115,11 @@ def _parse(
         affinity_policy=constraint.node_affinity_policy if honours_policies else "Honor",
         taints_policy=constraint.node_taints_policy if honours_policies else "Ignore",
         criteria=criteria,
-        fallen_back=falls_back(criteria, info.fallback_criteria_met),
-        self_match=selector is not None and selector.matches(info.labels),
+        fallen_back=falls_back(criteria, criteria_met),
+        self_match=selector is not None and selector.matches(labels),
         index=index,
-        namespace=info.namespace,
+        namespace=pod.namespace,
     )
-
-
-def _match_label_values(
-    constraint: TopologySpreadConstraint, labels: Mapping[str, str]
-) -> list[tuple[str, str]]:
-    return [(key, labels[key]) for key in constraint.match_label_keys if key in labels]
 
 
 def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
@@ -151,14 +143,13 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     args = _args(cluster, info)
     if args is None:
         return ()
-    explicit = info.pod.spec.topology_spread_constraints
-    if explicit:
-        return tuple(_parse(c, index, info, cluster.gates) for index, c in enumerate(explicit))
-    if info.default_selector.is_empty:
-        return ()
-    defaults = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
+    constraints, selector = info.pod.spec.topology_spread_constraints, None
+    if not constraints and not info.default_selector.is_empty:
+        constraints = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
+        selector = info.default_selector
     return tuple(
-        _parse(c, index, info, cluster.gates, info.default_selector) for index, c in enumerate(defaults)
+        parse_constraint(c, index, info.pod, cluster.gates, selector, info.fallback_criteria_met)
+        for index, c in enumerate(constraints)
     )
 
 
@@ -213,11 +204,9 @@ def nodes_with_keys(cluster: "Cluster", constraints: tuple[SpreadConstraint, ...
 def policy_mask(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
     """Return which nodes the constraint's inclusion policies let take part in the count; bool[N], shared."""
     spec = cluster.pods[i].pod.spec
-    node_affinity = spec.affinity.node_affinity if spec.affinity else None
-    selector = node_affinity.required if node_affinity else None
     mask = np.ones(cluster.n_nodes, dtype=np.bool_)
     if constraint.affinity_policy == "Honor":
-        mask = required_mask(cluster, spec.node_selector, selector)
+        mask = required_mask(cluster, spec.node_selector, spec.required_node_affinity)
     if constraint.taints_policy == "Honor":
         mask = mask & tolerated_mask(cluster, spec.tolerations)
     return mask

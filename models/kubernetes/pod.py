@@ -7,7 +7,7 @@ from pydantic import BeforeValidator, Field
 
 from .affinity import Affinity
 from .base import Bool, Int32, Int64, KubeModel, StringMap, Texts, Timestamp, interned, shared
-from .label_selectors import SharedSelector
+from .label_selectors import NodeSelector, SharedSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import AmountField
 from .queueing import Queueing
@@ -203,6 +203,12 @@ class PodSpec(KubeModel):
     workload_ref: WorkloadReference | None = None
     scheduling_group: PodSchedulingGroup | None = None
     queueing: Queueing | None = None
+
+    @property
+    def required_node_affinity(self) -> NodeSelector | None:
+        """The required node affinity, if there is one."""
+        node_affinity = self.affinity.node_affinity if self.affinity else None
+        return node_affinity.required if node_affinity else None
 
 
 class ContainerStatus(KubeModel):
