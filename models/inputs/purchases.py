@@ -104,11 +104,23 @@ class Catalogue:
             offer.stock is not None and n > offer.stock for n, offer in zip(counts, self.offers, strict=True)
         ):
             return False
-        for limits in self.limits:
-            new_nodes = sum(counts[k] for k in self.of_group(limits.name))
-            if new_nodes < limits.minimum or (limits.maximum is not None and new_nodes > limits.maximum):
-                return False
-        return all(limit.remaining(counts) >= 0 for limit in self.shared)
+        return all(limit.remaining(counts) >= 0 for limit in self._count_limits)
+
+    def linear_limits(self, max_price: int | None) -> list[SharedLimit]:
+        """Return all limits on a purchase except the stock. A group's minimum size has negative weights."""
+        prices = {k: offer.price for k, offer in enumerate(self.offers)}
+        budget = [] if max_price is None else [SharedLimit("--max-price", prices, max_price)]
+        return [*budget, *self._count_limits]
+
+    @cached_property
+    def _count_limits(self) -> list[SharedLimit]:
+        sizes = [
+            SharedLimit(group.name, dict.fromkeys(self.of_group(group.name), sign), sign * size)
+            for group in self.limits
+            for sign, size in ((1, group.maximum), (-1, group.minimum or None))
+            if size is not None
+        ]
+        return [*sizes, *self.shared]
 
     def change_set(self, counts: tuple[int, ...]) -> ChangeSet:
         """Return a purchase as changes of a cluster, for `kubestow what-if`."""

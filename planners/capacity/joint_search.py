@@ -16,6 +16,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from ...models import tiers
 from ...solver.deadline import monotonic
 from ...solver.plans.bound import Source
 from ...solver.plans.outcome import Outcome
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
     from ...solver.deadline import Deadline
     from ...solver.plans.objective import TierValue
     from .provision.master import PurchaseMaster
-    from .provision.trial import Counts
+    from .provision.trial import Counts, ProvisioningProblem
 
 # The model's size is measured in pairs of a pod class and a node.
 _MAX_PAIRS: Final = 20_000  # a larger model is not worth solving
@@ -52,6 +53,7 @@ class BuyingState(PlannerState):
 
     Attributes
     ----------
+    provisioning : ProvisioningProblem
     trial_seconds : float
         The time that the round after one purchase takes, without any search.
     announce_step : callable
@@ -60,9 +62,24 @@ class BuyingState(PlannerState):
         Purchases whose optimum is known, and no better than the best plan.
     """
 
+    provisioning: ProvisioningProblem
     trial_seconds: float
     announce_step: Callable[[str], None]
     solved_purchases: list[Counts] = field(default_factory=list)
+
+    def counted_bound(self, name: str) -> int:
+        """Return all pending pods for a placement tier, and 0 for a cost."""
+        return self.provisioning.counted_bound(name)
+
+    def trivial_bound(self, name: str) -> int:
+        """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
+        levels = map(tiers.scheduled, self.provisioning.levels)
+        return dict(zip(levels, self.provisioning.max_placed, strict=True)).get(name, 0)
+
+    @property
+    def places_max_pods(self) -> bool:
+        """Whether the best plan or candidate places as many pods as any purchase."""
+        return not any(self.gaps()[: len(self.provisioning.levels)])
 
     def update_incumbent(self) -> None:
         """Give the incumbent the tier values of a new best plan, which a subclass's `evaluate` returns."""

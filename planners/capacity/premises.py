@@ -18,18 +18,16 @@ def purchase_premises(provisioning: ProvisioningProblem, max_price: int | None =
     one_each = (1,) * len(catalogue.offers)
     names = [name for (name,) in provisioning.new_node_names(one_each)]
     prices = {name: offer.price for name, offer in zip(names, catalogue.offers, strict=True)}
-    limits = [(prices, max_price)]
-    for group in catalogue.limits:
-        members = [names[k] for k in catalogue.of_group(group.name)]
-        limits.append((dict.fromkeys(members, 1), group.maximum))
-        limits.append((dict.fromkeys(members, -1), -group.minimum or None))
-    limits += [({names[k]: a for k, a in each.weights.items()}, each.maximum) for each in catalogue.shared]
+    limits = tuple(
+        NodeLimit(weights={names[k]: a for k, a in limit.weights.items()}, maximum=limit.maximum)
+        for limit in catalogue.linear_limits(max_price)
+    )
     return Premises(
         pending="all",
         offers=catalogue.change_set(one_each).document() if names else None,
         stock={name: offer.stock for name, offer in zip(names, catalogue.offers, strict=True)},
         prices=prices,
-        limits=tuple(NodeLimit(weights=weights, maximum=n) for weights, n in limits if n is not None),
+        limits=limits,
     )
 
 

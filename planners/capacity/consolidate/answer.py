@@ -13,6 +13,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ....framework.state.moves import bound_nodes
 from ....models import tiers
 from ....models.inputs.changes import RemoveNode
 from ....models.inputs.purchases import PRICE_SCALE
@@ -20,7 +21,6 @@ from ....models.lifecycle.daemons import is_daemon
 from ....models.moves import MoveOptions
 from ....models.progress import ignore_progress
 from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
-from ....models.results.provision import BoughtNodes, PurchaseTier
 from ....models.results.rebalance import Protected, Unmovable
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
@@ -35,16 +35,16 @@ from ...disruption.rebalance.value import freed_nodes
 from ..premises import consolidation_premises
 from ..provision.owned import owned_nodes, remaining_offers
 from ..provision.trial import ProvisioningProblem
-from ..purchase_tiers import purchase_tiers
+from ..purchase_tiers import bought_nodes, purchase_tiers
 from .round import ConsolidationRequest, PurchaseRound
 from .search import search
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping
 
-    from ....framework.state.state import State
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
+    from ....models.results.provision import PurchaseTier
     from ....models.snapshot import Snapshot
     from ....solver.plans.bound import Bound
     from ..provision.trial import ApplyChanges
@@ -186,25 +186,11 @@ def _plan_document(
     reported = replay_to_document(purchase_round.move_round, plan.outcome, tiers=(), listener=listener)
     _, end = outcome_of(purchase_round.problem, plan.outcome.moves)
     is_removed = freed_nodes(cluster, purchase_round.move_round.mobility, end)
-    new_pods = _new_pods_by_node(purchase_round.move_round.state, end)
+    new_pods: dict[str, list[str]] = {}
+    for i, n in sorted(bound_nodes(plan.outcome.moves).items()):
+        new_pods.setdefault(cluster.node_names[n], []).append(cluster.pods[i].key)
     return ConsolidationPlan(
-        bought=tuple(
-            BoughtNodes(
-                group=offer.group,
-                zone=offer.zone,
-                count=n,
-                price=offer.price / PRICE_SCALE,
-                cost=n * offer.price / PRICE_SCALE,
-                nodes={
-                    name: tuple(cluster.pods[i].key for i in new_pods.get(cluster.node_index[name], ()))
-                    for name in names
-                },
-            )
-            for offer, n, names in zip(
-                offers, purchase_round.counts, purchase_round.expanded.nodes, strict=True
-            )
-            if n
-        ),
+        bought=bought_nodes(offers, purchase_round.expanded.nodes, new_pods),
         returned=tuple(
             ReturnedNode(
                 node=name,
@@ -242,15 +228,6 @@ def _protected(
         for node in request.provisioning.snapshot.nodes
         if node.name in reasons
     )
-
-
-def _new_pods_by_node(before: State, end: State) -> dict[int, list[int]]:
-    """Return the pods that were bound to each node."""
-    pods_by_node: dict[int, list[int]] = {}
-    for i, (old, new) in enumerate(zip(before.node_of.tolist(), end.node_of.tolist(), strict=True)):
-        if new >= 0 and new != old:
-            pods_by_node.setdefault(new, []).append(i)
-    return pods_by_node
 
 
 def _changes(

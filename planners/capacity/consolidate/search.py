@@ -89,6 +89,7 @@ def search(
         params=DEFAULT,
         progress=None,
         start=monotonic(),
+        provisioning=provisioning,
         trial_seconds=trial_seconds,
         announce_step=begin,
         request=request,

@@ -96,16 +96,6 @@ class ConsolidationState(BuyingState):
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
         return ObjectiveVector(self.best.tiers, {}, within_limits=True)
 
-    def counted_bound(self, name: str) -> int:
-        """Return all pending pods for a placement tier, and 0 for a cost."""
-        return self.request.provisioning.counted_bound(name)
-
-    def trivial_bound(self, name: str) -> int:
-        """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
-        provisioning = self.request.provisioning
-        levels = map(tiers.scheduled, provisioning.levels)
-        return dict(zip(levels, provisioning.max_placed, strict=True)).get(name, 0)
-
     @property
     def best_purchase(self) -> Counts:
         """The purchase of the best plan."""
@@ -141,7 +131,7 @@ class ConsolidationState(BuyingState):
     @property
     def _max_price(self) -> int | None:
         """The best plan's price, once no more pods can be placed."""
-        return None if any(self.gaps()[: len(self.request.provisioning.levels)]) else self.value(tiers.PRICE)
+        return self.value(tiers.PRICE) if self.places_max_pods else None
 
     def max_hosting_nodes(self) -> Counts:
         """Return the most nodes of each offer that can each host a pod, or replace their whole group."""

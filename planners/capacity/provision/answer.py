@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 from ....models.inputs.purchases import PRICE_SCALE
 from ....models.progress import ignore_progress
 from ....models.results.provision import (
-    BoughtNodes,
     Heuristic,
     Provision,
     Purchase,
@@ -22,7 +21,7 @@ from ....solver.options import SolveOptions
 from ...assumptions import assumption_about, purchase_assumptions
 from ...certificates.node_choice.prover import with_certificates
 from ..premises import purchase_premises
-from ..purchase_tiers import purchase_tiers
+from ..purchase_tiers import bought_nodes, purchase_tiers
 from .owned import owned_nodes, remaining_offers
 from .search import search
 from .trial import ProvisioningProblem
@@ -139,24 +138,13 @@ def provision(
 def _purchase(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) -> Purchase:
     """Describe a purchase for the document, with the pods on each new node."""
     pods_by_node: dict[str, list[str]] = {}
-    for pod, node in trial.plan.placed().items():
+    for pod, node in sorted(trial.plan.placed().items()):
         if pod in provisioning.pending:
             pods_by_node.setdefault(node, []).append(pod)
     offers = provisioning.catalogue.offers
     names = provisioning.new_node_names(trial.counts)
     return Purchase(
-        bought=tuple(
-            BoughtNodes(
-                group=offer.group,
-                zone=offer.zone,
-                count=n,
-                price=offer.price / PRICE_SCALE,
-                cost=n * offer.price / PRICE_SCALE,
-                nodes={name: tuple(sorted(pods_by_node.get(name, ()))) for name in node_names},
-            )
-            for offer, n, node_names in zip(offers, trial.counts, names, strict=True)
-            if n
-        ),
+        bought=bought_nodes(offers, names, pods_by_node),
         price=trial.price / PRICE_SCALE,
         nodes=sum(trial.counts),
         scheduled=sum(trial.placed_by_level),

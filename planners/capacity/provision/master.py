@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ....encoders.context import Context
     from ....encoders.problem import Problem
     from ....framework.index.cluster import Cluster
-    from ....models.inputs.purchases import Catalogue
+    from ....models.inputs.purchases import SharedLimit
     from ....models.kubernetes.pod import Pod
     from ....models.snapshot import Snapshot
     from ....solver.backends.lexicographic import LexicographicResult
@@ -76,7 +76,7 @@ class PurchaseMaster:
         round_on: Callable[[Snapshot, ExpandedCluster], MoveRound] | None = None,
     ) -> None:
         self._provisioning = provisioning
-        self._budget = budget
+        self._limits = provisioning.catalogue.linear_limits(budget)
         expanded = provisioning.expand_with_fitting_daemons(max_nodes)
         if round_on is None:
             cluster, mobility = relax_daemon_pod_rules(expanded), None
@@ -93,13 +93,11 @@ class PurchaseMaster:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
         model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
         levels = [goal_of(model, tiers.scheduled(level), "max") for level in self._provisioning.levels]
-        bought = add_purchase_rows(model.context, self._nodes, self._provisioning.catalogue, self.excluded)
+        bought = add_purchase_rows(model.context, self._nodes, self._limits, self.excluded)
         price, nodes = Terms(), Terms()
         for terms, offer in zip(bought, self._provisioning.catalogue.offers, strict=True):
             price.extend(terms, offer.price)
             nodes.extend(terms)
-        if self._budget is not None:
-            model.context.model.add(price.expression() <= self._budget)
         costs = [cost_goal(PRICE, price)]
         if self.problem.mobility is not None:  # the price then includes the existing nodes
             add_final_spread_rows(model.context)
@@ -112,7 +110,10 @@ class PurchaseMaster:
 
 
 def add_purchase_rows(
-    context: Context, nodes: Sequence[Sequence[int]], catalogue: Catalogue, excluded: Iterable[Counts]
+    context: Context,
+    nodes: Sequence[Sequence[int]],
+    limits: Iterable[SharedLimit],
+    excluded: Iterable[Counts],
 ) -> list[Terms]:
     """Add the purchase constraints; return the number of nodes bought of each offer.
 
@@ -130,17 +131,9 @@ def add_purchase_rows(
         for first, second in pairwise(literals):
             model.add_implication(second, first)
         bought.append(Terms(literals, coefficients=[1] * len(literals), uppers=[1] * len(literals)))
-    for limits in catalogue.limits:
-        total = Terms()
-        for k in catalogue.of_group(limits.name):
-            total.extend(bought[k])
-        if limits.maximum is not None and total.high > limits.maximum:
-            model.add(total.expression() <= limits.maximum)
-        if limits.minimum:
-            model.add(total.expression() >= limits.minimum)
-    for shared in catalogue.shared:
+    for limit in limits:
         model.add(
-            sum(weight * bought[k].expression() for k, weight in shared.weights.items()) <= shared.maximum
+            sum(weight * bought[k].expression() for k, weight in limit.weights.items()) <= limit.maximum
         )
     for counts in excluded:
         # Copies are bought in order, so a count differs from n if copy n + 1 is bought or copy n is not.

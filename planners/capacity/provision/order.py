@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     import numpy.typing as npt
 
     from ....framework.definitions.arrays import Ints
-    from ....models.inputs.purchases import Catalogue, GroupLimits
+    from ....models.inputs.purchases import Catalogue, GroupLimits, SharedLimit
     from .trial import Counts
 
     Floats = npt.NDArray[np.float64]
@@ -125,6 +125,11 @@ class PurchaseLimits:
         ]
 
     @cached_property
+    def rows(self) -> list[SharedLimit]:
+        """The limits other than the stock."""
+        return self.catalogue.linear_limits(self.budget)
+
+    @cached_property
     def groups(self) -> dict[str, GroupLimits]:
         """The limits of each group, by name."""
         return {group.name: group for group in self.catalogue.limits}
@@ -150,13 +155,7 @@ class PurchaseLimits:
     @cached_property
     def are_set(self) -> bool:
         """Whether there is any limit at all."""
-        limits = self.catalogue.limits
-        return (
-            self.budget is not None
-            or bool(self.catalogue.shared)
-            or any(offer.stock is not None for offer in self.catalogue.offers)
-            or any(each.minimum or each.maximum is not None for each in limits)
-        )
+        return bool(self.rows) or any(offer.stock is not None for offer in self.catalogue.offers)
 
 
 def sorted_for_first_fit(pods: Ints, priorities: Ints, usage: Floats, total_capacity: Floats) -> Ints:

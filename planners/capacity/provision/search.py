@@ -134,6 +134,7 @@ def search(
         start=monotonic(),
         supply=supply,
         best=min(autoscaler_purchases.values(), key=lambda evaluation: evaluation.objective),
+        provisioning=provisioning,
         trial_seconds=trial_seconds,
         announce_step=begin,
     )

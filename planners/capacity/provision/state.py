@@ -91,20 +91,6 @@ class PurchaseState(BuyingState):
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
         return ObjectiveVector(self.supply.provisioning.tier_values(self.best), {}, within_limits=True)
 
-    def counted_bound(self, name: str) -> int:
-        """Return all pending pods for a placement tier, and 0 for a cost."""
-        return self.supply.provisioning.counted_bound(name)
-
-    def trivial_bound(self, name: str) -> int:
-        """Return the number of pods that have a feasible node for a placement tier, and 0 for a cost."""
-        max_placed = dict(zip(self.supply.level_tiers, self.supply.provisioning.max_placed, strict=True))
-        return max_placed.get(name, 0)
-
-    @property
-    def places_max_pods(self) -> bool:
-        """Whether the best plan or candidate places as many pods as any purchase."""
-        return not any(self.gaps()[: len(self.supply.level_tiers)])
-
     def packing(self) -> Packing:
         """Return the best plan or candidate."""
         return self._candidate() or self._packing_of(self.best)

@@ -214,17 +214,9 @@ class Supply:
         Each is a pair: a weight by node of the sample, and the most that the nodes in use may weigh together.
         A minimum is negated, so "at least 2 copies of node 7" is `({7: -1}, -2)`.
         """
-        catalogue, nodes = self.provisioning.catalogue, self.sample.nodes.tolist()
-        for group in catalogue.limits:
-            members = [nodes[k] for k in catalogue.of_group(group.name)]
-            if group.maximum is not None:
-                yield dict.fromkeys(members, 1), group.maximum
-            if group.minimum:
-                yield dict.fromkeys(members, -1), -group.minimum
-        for shared in catalogue.shared:
-            yield {nodes[k]: weight for k, weight in shared.weights.items()}, shared.maximum
-        if self.limits.budget is not None:
-            yield dict(zip(nodes, self.prices.tolist(), strict=True)), self.limits.budget
+        nodes = self.sample.nodes.tolist()
+        for limit in self.limits.rows:
+            yield {nodes[k]: weight for k, weight in limit.weights.items()}, limit.maximum
 
     def assignment(self, model: PricedModel, packing: Packing) -> Assignment:
         """Convert a packing to an assignment of a model that includes its nodes. Terminating pods leave."""
