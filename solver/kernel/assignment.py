@@ -39,6 +39,7 @@ from .search_state import (
     HARD,
     ITEM,
     JOURNAL_LENGTH,
+    KEEPS_LOWER_TIERS,
     LEAF_KEY,
     LEAF_PRESENT,
     LEAF_TIER,
@@ -346,6 +347,8 @@ def limit_to_current_cost(s: SearchArrays) -> None:
 
 def is_no_worse(s: SearchArrays, tier: int) -> bool:
     """Whether tiers 1 to `tier` cost less than their limits, or the same without a larger footprint."""
+    if s.scalars[KEEPS_LOWER_TIERS]:
+        tier = len(s.cost) - 1
     if not within_limit(s, tier):
         return False
     for t in range(1, tier + 1):

@@ -60,7 +60,7 @@ _OVERLOAD_WEIGHT: Final = 0.01
 # A replacement that keeps the cost must lower the footprint by this much.
 _MIN_FOOTPRINT_GAIN: Final = 1e-4
 # Growth of the penalty of an overload that a step fails to reduce, up to a limit that avoids overflow.
-_PENALTY_GROWTH: Final = 1.06
+_PENALTY_GROWTH: Final = 1.025
 _MAX_PENALTY: Final = 1e100
 # A step is a gain if it brings the total overload below this share of that at the last gain.
 _GAIN_RATIO: Final = 0.99

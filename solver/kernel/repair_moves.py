@@ -48,10 +48,10 @@ from .search_state import (
 from .victims import has_preemptor, top_priority
 
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
-_TARGET_NODES: Final = 8
+_TARGET_NODES: Final = 24
 _ENTERING_ITEMS: Final = 8
 # Slightly smaller items that one step compares, for a swap and for an exchange.
-_CLOSE_SWAPS: Final = 64
+_CLOSE_SWAPS: Final = 40
 _CLOSE_EXCHANGES: Final = 24
 # A move must gain this share of what removing the item would gain; less may be a rounding error.
 _MIN_GAIN: Final = 1e-9
@@ -115,7 +115,9 @@ def _try_moves(s: SearchArrays, item: int, node: int, other: int, other_node: in
 
 
 def draw_target(s: SearchArrays, node_list: int, d: int) -> int:
-    """Draw a node of one of the `node_lists`, with a random bias towards free capacity in a dimension."""
+    """Draw one of the `wasteful_nodes`, or a node of a list with a bias to free capacity in a dimension."""
+    if s.wasteful_nodes[0] != NONE and random_below(s, 2):
+        return int(s.wasteful_nodes[random_below(s, len(s.wasteful_nodes))])
     best = random_node(s, node_list)
     n_candidates = 1 << random_below(s, 4)  # 1, 2, 4 or 8
     for _ in range(n_candidates - 1):

@@ -68,7 +68,8 @@ CARDS: Final = 8  # the result of `choose_cards`
 CHAIN_NUMBER: Final = 9  # the number of the current chain
 EJECTS_PENDING_FREELY: Final = 10  # 1 while that chain ejects pending pods for free, hoping to move them
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
-N_SCALARS: Final = 12
+KEEPS_LOWER_TIERS: Final = 12  # 1 if only a gain may raise the cost of a tier below the one that is searched
+N_SCALARS: Final = 13
 
 # Entries of `SearchArrays.totals`.
 TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
@@ -160,6 +161,7 @@ class SearchArrays(NamedTuple):
     scalars: IntVector
     totals: FloatVector
     dual_price: FloatMatrix  # float[N, D]: the dual values of the capacities, or zeros
+    wasteful_nodes: IntVector  # a sample of nodes, by the dual value of their free capacity; or all NONE
     cost: IntVector  # [T]
     cost_limit: IntVector  # [T]: the cost that changes must not exceed, lexicographically
     lower_bound: IntVector  # [T]: a task stops when its tier reaches this cost

@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 # Searches with different seeds give their walks different seeds, if each has no more walks than this.
 _MAX_WALKS: Final = 32
+# The share of a turn in which the lower tiers stay in place.
+_IN_PLACE_SHARE: Final = 0.25
 
 
 class LocalSearch:
@@ -60,6 +62,7 @@ class LocalSearch:
         # The running members of a pending gang must stay, since its quorum counts on them.
         self.pinned: Bools = np.isin(np.arange(len(model.class_size)), list(model.gangs.running_members))
         self.improvements = 0
+        self._lowest_refined_tier = 0  # the tiers below it have only been rebuilt since their last turn
         self._idle_walks: list[Walk] = []
         self._walk_numbers = count()
         self._lock = threading.Lock()
@@ -107,7 +110,15 @@ class LocalSearch:
             if (start := self.best) is None:
                 return False
             with expiring_when(lambda: (self.best or start).costs[:tier] < start.costs[:tier]):
-                return self._offer(walk.improve(start, tier, deadline), pinned)
+                if tier < self._lowest_refined_tier:  # first try to keep the work on that tier
+                    solution = walk.improve_in_place(start, tier, deadline.fraction(_IN_PLACE_SHARE))
+                    if self._offer(solution, pinned) and solution:
+                        if solution.costs[:tier] < start.costs[:tier]:
+                            return True
+                        start = solution
+                if improved := self._offer(walk.improve(start, tier, deadline), pinned):
+                    self._lowest_refined_tier = tier
+                return improved
 
     @cached_property
     def _unavoidable_costs(self) -> list[int]:

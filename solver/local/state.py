@@ -46,6 +46,7 @@ _MIN_PRICE: Final = 1e-180
 _SIZE_SURCHARGE: Final = 0.1
 # A region with at least this share of the nodes is sampled from the list of all nodes.
 _DENSE_REGION: Final = 0.5
+_WASTEFUL_NODES: Final = 256
 # The fields from this one on change during a search.
 _FIRST_DYNAMIC: Final = SearchArrays._fields.index("scalars")
 
@@ -240,6 +241,7 @@ class _StateBuilder:
             "initial_penalty": penalty,
             "free": free,
             "dual_price": np.zeros_like(free),
+            "wasteful_nodes": np.full(_WASTEFUL_NODES, NONE),
             "subset": np.zeros(columns.SUBSET_SIZE, dtype=np.int64),
             "transfer": np.zeros(n_dimensions),
             "overload_penalty": np.tile(penalty, (self._n_nodes, 1)),

@@ -22,7 +22,7 @@ import numpy as np
 
 from ..arrays.model import Assignment
 from ..kernel import search
-from ..kernel.search_state import HARD, N_CHANGES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
+from ..kernel.search_state import HARD, KEEPS_LOWER_TIERS, N_CHANGES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
 from ..work import STEP, charge
 from .state import copy_state
 
@@ -318,13 +318,31 @@ class Walk:
         is_better = self._costs()[:tier] < costs_to_beat
         return self._rebuild(tier, start.assignment, deadline) if is_better else None
 
+    def improve_in_place(self, start: Solution, tier: int, deadline: Deadline) -> Solution | None:
+        """Search a tier with the lower tiers' items on their nodes. Only a move that gains may eject them."""
+        self._assign(start.assignment)
+        self.state.scalars[KEEPS_LOWER_TIERS] = 1
+        self._search(tier, deadline.fraction(_TIER_SHARE), _Effort(), quick=False)
+        result = self._rebuild(tier, self._solution().assignment, deadline)
+        self.state.scalars[KEEPS_LOWER_TIERS] = 0
+        return result
+
     def _run(self, task: int, items: Ints, tier: int = 0, patience: int = 0, steps: int = 0) -> int:
         """Run a task of the kernel, charge it to the work limit, and return its result, usually a count."""
         before = int(self.state.scalars[STEPS])
+        if steps:
+            self._sample_wasteful_nodes()
         result = self._kernel(self.state, task, items, tier, patience, steps)
         steps_taken = int(self.state.scalars[STEPS]) - before
         charge(STEP * (steps_taken + _STEPS_PER_CALL) + STEP * len(items) / _ITEMS_PER_STEP)
         return result
+
+    def _sample_wasteful_nodes(self) -> None:
+        """Point the moves at the nodes whose free capacity is worth most at the dual values."""
+        s = self.state
+        s.wasteful_nodes[:] = NONE
+        if self._priced is not None and (waste := (s.dual_price * s.free).sum(axis=1).cumsum())[-1] > 0:
+            s.wasteful_nodes[:] = waste.searchsorted(waste[-1] * self._random.random(len(s.wasteful_nodes)))
 
     def _costs(self) -> tuple[int, ...]:
         return tuple(self.state.cost[1:].tolist())
