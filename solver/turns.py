@@ -23,6 +23,8 @@ _NEARLY_CLOSED_GAP: Final = 0.02
 # The share of the remaining time for which a tier may keep the focus, and the same below a wide gap.
 _FOCUS_SHARE: Final = 0.55
 _SHARE_BELOW_WIDE_GAP: Final = 0.14
+# A nearly closed tier gets at most this multiple of an equal share with the wide gaps below it.
+_NEARLY_CLOSED_TURNS: Final = 1.2
 # The share of that time without a gain after which it loses the focus, and the same if it is nearly closed.
 _PATIENCE: Final = 0.65
 _PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
@@ -121,9 +123,10 @@ class Focus:
             self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
         self._costs, self._gap = costs, gaps[self.tier]
         wide = [k for k in tiers if gaps[k] > max(1, _NEARLY_CLOSED_GAP * abs(costs[k]))]
-        seconds = (end - self._started_at) * (
-            _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
-        )
+        share = _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
+        if self.tier not in wide:
+            share = min(share, _NEARLY_CLOSED_TURNS / (1 + sum(k > self.tier for k in wide)))
+        seconds = (end - self._started_at) * share
         self.patience = seconds * (_PATIENCE if self.tier in wide else _PATIENCE_IF_NEARLY_CLOSED)
         self._ends_at = self._started_at + seconds
         return sorted(tiers, key=lambda k: (k < self.tier, k))

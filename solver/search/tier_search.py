@@ -184,7 +184,10 @@ class RoundSearch:
 
     def _check_bounds(self, *, is_last: bool = False) -> None:
         self._audit.relaxation = self._arrays.relaxation
-        self._audit.check_closed_tiers(self.state, is_last=is_last)
+        # A check stops all threads, for seconds on so large a round. It can wait for the final bounds, unless
+        # the search is about to end because of the bounds.
+        if self.baseline is None or not any(self.state.gaps()):
+            self._audit.check_closed_tiers(self.state, is_last=is_last)
 
     def _consider(self, outcome: Outcome) -> None:
         """Offer a candidate, or the part of it that can be repaired."""
