@@ -34,7 +34,7 @@ from .assignment import (
     within_limit,
 )
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
-from .repair_moves import draw_target, reduce_overload, repartition
+from .repair_moves import draw_target, reduce_overload
 from .search_state import (
     ANY_CARDS,
     EXTRA_MOVES,
@@ -66,9 +66,6 @@ _MAX_PENALTY: Final = 1e100
 _GAIN_RATIO: Final = 0.99
 # The most steps of one repair, as a multiple of its patience.
 _MAX_PATIENCE_MULTIPLE: Final = 20
-# After this many steps without a gain, one step in `_REPARTITION_ODDS` redistributes the pods of two nodes.
-_STUCK_STEPS: Final = 128
-_REPARTITION_ODDS: Final = 12
 
 
 def least_overloaded_node(s: SearchArrays, item: int) -> int:
@@ -149,11 +146,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
             return False
         s.scalars[STEPS] += 1
         node, d = _draw_overload(s)
-        if steps_without_gain >= _STUCK_STEPS and random_below(s, _REPARTITION_ODDS) == 0:
-            moved = repartition(s, node, d, tier)
-        else:
-            moved = reduce_overload(s, node, d, tier)
-        if moved:
+        if reduce_overload(s, node, d, tier):
             reprieve(s, node)  # its victims may fit again
         else:
             _raise_penalty(s, node, d)

@@ -4,8 +4,7 @@ An *item* is a pod that the search decides on, and it is *absent* if it is on no
 
 - *relocation*: a pod goes to another node;
 - *swap*: two pods trade their nodes;
-- *exchange*: a present item leaves the plan, and an absent one enters;
-- *repartition*: several pods are redistributed between two nodes.
+- *exchange*: a present item leaves the plan, and an absent one enters.
 
 A move's *change* is its effect on the overload penalty and the footprint (`repair`), so lower is better.
 `removal_change`, a negative number, is the change if the item just left its node. A move whose change is
@@ -35,14 +34,12 @@ from .items import class_on, first_item, is_absent, is_item, is_victim, random_b
 from .search_state import (
     ANY_CARDS,
     BUDGET,
-    JOURNAL_LENGTH,
     LOG_LENGTH,
     MOVED_PODS,
     N_NODE_LISTS,
     NEW_PODS,
     NONE,
     OLD_NODE,
-    STEPS,
     SearchArrays,
 )
 from .victims import has_preemptor, top_priority
@@ -57,8 +54,6 @@ _CLOSE_EXCHANGES: Final = 24
 _MIN_GAIN: Final = 1e-9
 # Penalty for moving one more running pod, as a share of what removing the item would gain.
 _MOVE_PENALTY: Final = 0.5
-# The subsets of a repartition that count as one step of the search.
-_SUBSETS_PER_STEP: Final = 256
 
 
 def _may_leave_node(s: SearchArrays, item: int) -> bool:
@@ -313,80 +308,3 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
         if entering != NONE:
             return _try_moves(s, item, NONE, entering, entering_node, tier)
     return node != NONE and _try_moves(s, item, node, swapped, source, tier)
-
-
-def _sample_items(s: SearchArrays, node: int, destination: int, first: int, end: int) -> int:
-    """Put a sample of a node's pods that may go to `destination` into `subset[first:end]`; return its end.
-
-    Pods with shared devices are left out, and so are those that run on either node in the input.
-    """
-    n_candidates = 0
-    item = first_item(s, node, NEW_PODS)
-    while is_item(s, item):
-        eligible = s.cards[item] == 0 and s.initial_node[item] != node and s.initial_node[item] != destination
-        if eligible and s.movable[item] and passes_filters(s, item, destination, NONE):
-            position = first + n_candidates
-            if position >= end:  # reservoir sampling
-                position = first + random_below(s, n_candidates + 1)
-            if position < end:
-                s.subset[position] = item
-            n_candidates += 1
-        item = s.next[item]
-    return min(first + n_candidates, end)
-
-
-def _penalty_after_transfer(s: SearchArrays, source: int, target: int) -> float:
-    """Return the overload penalty of two nodes if the load `transfer` goes from `source` to `target`."""
-    penalty = 0.0
-    for d in range(s.first_card):
-        penalty -= s.overload_penalty[source, d] * min(s.free[source, d] + s.transfer[d], 0.0)
-        penalty -= s.overload_penalty[target, d] * min(s.free[target, d] - s.transfer[d], 0.0)
-    return penalty
-
-
-def _best_subset(s: SearchArrays, source: int, target: int, n_on_source: int, n_items: int) -> int:
-    """Return the items of `subset[:n_items]` that should go to the other node, as a bit mask by position.
-
-    The first `n_on_source` items are on `source`, and the others on `target`.
-
-    The subsets are visited in Gray code order: step k toggles the item at the lowest set bit of k.
-    """
-    for d in range(s.first_card):
-        s.transfer[d] = 0.0
-    mask = best_mask = 0
-    best_penalty = _penalty_after_transfer(s, source, target)
-    for step in range(1, 1 << n_items):
-        position = 0
-        while (step >> position) & 1 == 0:
-            position += 1
-        mask ^= 1 << position
-        has_changed_sides = (mask >> position) & 1 == 1
-        is_on_target = has_changed_sides == (position < n_on_source)
-        sign = 1 if is_on_target else -1
-        for d in range(s.first_card):
-            s.transfer[d] += sign * s.load[s.subset[position], d]
-        penalty = _penalty_after_transfer(s, source, target)
-        if penalty < best_penalty * (1 - _MIN_GAIN):
-            best_mask, best_penalty = mask, penalty
-    s.scalars[STEPS] += (1 << n_items) // _SUBSETS_PER_STEP
-    return best_mask
-
-
-def repartition(s: SearchArrays, source: int, d: int, tier: int) -> bool:
-    """Redistribute some pods between two nodes, trying all subsets. This helps with exact packings."""
-    item = _draw_item(s, source, d)
-    if item == NONE or is_victim(s, item) or d >= s.first_card:
-        return False
-    target = draw_target(s, node_list_index(s, item), d)
-    if target == source:
-        return False
-    n_on_source = _sample_items(s, source, target, 0, len(s.subset) // 2)
-    n_items = _sample_items(s, target, source, n_on_source, len(s.subset))
-    mask = _best_subset(s, source, target, n_on_source, n_items)
-    checkpoint = clear_journal(s)
-    for position in range(n_items):
-        if (mask >> position) & 1:
-            move(s, s.subset[position], target if position < n_on_source else source, ANY_CARDS)
-    if not within_limit(s, tier):
-        undo(s, checkpoint)
-    return bool(s.scalars[JOURNAL_LENGTH] > checkpoint)

@@ -43,8 +43,6 @@ NO_KEY: Final = 0
 """The topology key of a gang or leaf that need not stay in one domain."""
 NO_PRIORITY: Final = -(2**62)
 """Below every priority: that of a pod that may not preempt."""
-SUBSET_SIZE: Final = 12
-"""The most pods that `repair` redistributes between two nodes by trying all subsets."""
 
 # Entries of `SearchArrays.cost`. The tiers follow `HARD`, from 1.
 HARD: Final = 0  # the breaches of hard limits
@@ -192,8 +190,6 @@ class SearchArrays(NamedTuple):
     n_absent: IntVector  # [T]: the number of absent items in each peer group
     failures: IntVector  # [K]: the number of failed insertions
     chain: IntVector  # [I]: the last chain that placed an item
-    subset: IntVector  # the items of two nodes that `repair` redistributes
-    transfer: FloatVector  # float[D]: the load that this moves
     log: IntMatrix  # [I, 3]: each item that has changed since the last commit, with its place at that commit
     logged: BoolVector  # bool[I]: whether the item is in `log`
     journal: IntMatrix  # [any, 3]: the latest changes in order, each with the place before it

@@ -242,8 +242,6 @@ class _StateBuilder:
             "free": free,
             "dual_price": np.zeros_like(free),
             "wasteful_nodes": np.full(_WASTEFUL_NODES, NONE),
-            "subset": np.zeros(columns.SUBSET_SIZE, dtype=np.int64),
-            "transfer": np.zeros(n_dimensions),
             "overload_penalty": np.tile(penalty, (self._n_nodes, 1)),
             "load": np.zeros((self._n_items + 1, n_dimensions)),
         }
