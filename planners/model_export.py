@@ -49,9 +49,9 @@ def exported(solved: SolvedRound, options: SolveOptions, tier: str | None, path:
             raise KubestowError(f"{path}: tier {above.name} precedes {tier} but has no encoder; give it one")
     cp = model.context.model
     goal = model.goals[tier]
-    for name in names[: names.index(tier)]:
-        model.fix(name, values[name])
-        cp.proto.constraints[model.constraints - 1].name = name  # the constraint that `fix` has just added
+    for k, name in enumerate(names[: names.index(tier)], start=1):
+        model.require_at_least_as_good({each: values[each] for each in names[:k]})
+        cp.proto.constraints[model.constraints - 1].name = name  # the constraint that was just added
     for rule, rows in model.context.rows_by_rule:
         is_custom = any(extension.name == rule for extension in ACTIVE)
         for number, index in enumerate(rows):

@@ -30,11 +30,10 @@ from .engines.shared_round import SharedRound
 from .failures import collecting_errors, containing_errors, report
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan, with_bounds
-from .plans.effort import Duration, Stopwatch, seconds_to_finish
 from .plans.greedy_baseline import greedy_outcome
 from .plans.objective import end_state, evaluate_outcome
 from .plans.outcome import Outcome, SolvedRound
-from .plans.replay import ReplayFailure, replay
+from .plans.replay import ReplayFailure, replay, replay_moves
 from .record import progress_of
 from .timetable import Timetable
 from .warm import COLD, WarmStart
@@ -45,12 +44,12 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
-    from .decomposition.search import RoundResult
     from .options import ProgressCallback, SolveOptions
     from .plans.objective import ObjectiveVector
     from .search.audit import Audit
     from .search.final_bounds import BoundsSoFar, FinalBounds
     from .search.late_baseline import LateBaseline
+    from .search.result import RoundResult
 
 
 def with_unmet(solved: SolvedRound) -> SolvedRound:
@@ -60,19 +59,17 @@ def with_unmet(solved: SolvedRound) -> SolvedRound:
 
 
 class _GreedyRun(NamedTuple):
-    """Greedy's result. `duration` includes indexing, and `output_seconds` is an estimate, if one was made."""
+    """Greedy's result. `seconds` includes indexing."""
 
     outcome: Outcome
     value: ObjectiveVector
-    duration: Duration
-    output_seconds: float | None = None
+    seconds: float
 
 
 def _greedy_task(shared: SharedRound, needs_plan: bool, send: Callable[[_GreedyRun], None]) -> Plan | None:
     """Report greedy's run from a child process, and then build its plan if that is needed."""
     round_ = RoundRun(shared.snapshot, shared.options, ignore_progress, 0.0, cluster=shared.cluster)
-    run = round_.greedy_run
-    send(run._replace(output_seconds=seconds_to_finish(shared.cluster, run.outcome, run.duration)))
+    send(round_.greedy_run)
     return with_unmet(round_.greedy()).plan if needs_plan else None
 
 
@@ -81,6 +78,10 @@ PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 
 # With at least this many pending pods, greedy is slow enough that it runs beside the search.
 _LATE_BASELINE_PODS: Final = 1_000
+# Output takes about as long as indexing, this many passes over the steps, and this share of greedy's time,
+# in which it explains the unscheduled pods.
+_OUTPUT_PASSES: Final = 4
+_DIAGNOSIS_SHARE: Final = 0.08
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 
@@ -108,7 +109,6 @@ class RoundRun:
         self._after = after
         self._listener = listener
         self._loading_seconds = waited
-        self._stopwatch = Stopwatch()
         self._interrupted = False
         self._processes = ExitStack()
         self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
@@ -121,7 +121,7 @@ class RoundRun:
         self._task: BackgroundTask | None = None
         self._late_baseline: LateBaseline | None = None
         self._greedy_run: _GreedyRun | None = None
-        self._seconds_before_task = self._preparing_seconds = 0.0
+        self._indexing_seconds = self._preparing_seconds = self._time.elapsed
 
     def __enter__(self) -> RoundRun:
         return self
@@ -137,7 +137,6 @@ class RoundRun:
             self._greedy_run = self.greedy_run
             return None
 
-        self._seconds_before_task = self._time.elapsed
         shared = SharedRound(cluster.snapshot, options, [cluster])
         self._task = task = BackgroundTask(_greedy_task, shared, needs_plan)
         self._processes.callback(task.close)
@@ -160,7 +159,7 @@ class RoundRun:
             self._greedy_run = self._task.receive()
         if self._greedy_run is None:
             outcome, value = greedy_outcome(self._cluster, self._time.options.prefer, self._listener)
-            self._greedy_run = _GreedyRun(outcome, value, self._stopwatch.elapsed())
+            self._greedy_run = _GreedyRun(outcome, value, self._time.elapsed)
         return self._greedy_run
 
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
@@ -169,13 +168,13 @@ class RoundRun:
         with collection_paused():
             if (plan := run_to_the_end(task.receive)[0]) is None:
                 return with_unmet(self.greedy())
-            seconds = round(self._loading_seconds + self._seconds_before_task + plan.stats.wall_seconds, 3)
+            seconds = round(self._loading_seconds + self._indexing_seconds + plan.stats.wall_seconds, 3)
             plan = plan.model_copy(update={"stats": plan.stats.model_copy(update={"wall_seconds": seconds})})
             return SolvedRound(plan, outcome, self._cluster, end_state(self._cluster, outcome))
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        seconds = self.greedy_run.duration.wall
+        seconds = self.greedy_run.seconds
         begin = monotonic() - seconds  # so that the plan's time includes greedy's run
         stats = Stats(verified=True, admissible=self.greedy_run.outcome.admissible)
         return self._timed(
@@ -239,7 +238,7 @@ class RoundRun:
         A search that started from greedy's plan keeps its own in a tie. Any other does not, since greedy's
         nodes suit the pods' soft constraints.
         """
-        from .decomposition.unsearched import result_without_search
+        from .search.result import result_without_search
 
         outcome, value, *_ = self.greedy_run
         if not outcome.admissible:
@@ -258,7 +257,7 @@ class RoundRun:
         limit, seconds = self._time.options.time_limit, self._time.elapsed
         if not self._time.is_late:
             return []
-        greedy, output = self.greedy_run.duration.wall, self._last_output_seconds or 0.0
+        greedy, output = self.greedy_run.seconds, self._last_output_seconds or 0.0
         search = seconds - output - (0 if self._task else greedy)
         return [
             f"the time limit of {limit:g} s was exceeded: indexing and greedy took {greedy:.1f} s, "
@@ -383,9 +382,11 @@ class RoundRun:
                 raise
             self._interrupted = True
         # Reached after Ctrl-C, before or during the search, or after an internal error.
-        from .decomposition.search import round_unsearched
+        from .search.result import result_without_search
 
-        return round_unsearched(cluster, candidate, self._time.options.prefer, interrupted=self._interrupted)
+        return result_without_search(
+            cluster, candidate, self._time.options.prefer, interrupted=self._interrupted
+        )
 
     def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
         return self._time.end_of_search(self._audit.seconds, value)
@@ -395,7 +396,7 @@ class RoundRun:
         return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
     def _greedy_seconds(self) -> float:
-        return self._time.elapsed if self._awaits_greedy else self.greedy_run.duration.wall
+        return self._time.elapsed if self._awaits_greedy else self.greedy_run.seconds
 
     def _output_seconds(self) -> float:
         """Estimate the time for output. Without greedy's plan, take that of preparing the search."""
@@ -407,8 +408,15 @@ class RoundRun:
         limit, greedy = self._time.options.time_limit, self.greedy_run
         if self._time.options.work_limit is not None or self._time.elapsed >= limit:
             return 0.0
-        seconds = self._last_output_seconds or greedy.output_seconds
-        return seconds or seconds_to_finish(self._cluster, greedy.outcome, greedy.duration)
+        if self._last_output_seconds is not None:
+            return self._last_output_seconds
+        start = monotonic()
+        replay_moves(self._cluster, greedy.outcome.moves, greedy.outcome.allocations)
+        return (
+            self._indexing_seconds
+            + _OUTPUT_PASSES * (monotonic() - start)
+            + _DIAGNOSIS_SHARE * greedy.seconds
+        )
 
     def _build_and_replay(
         self,

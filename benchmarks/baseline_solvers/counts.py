@@ -36,7 +36,7 @@ def plan(problem: Problem, seconds: float, workers: int) -> BaselineResult:
         if result.solution is None:
             proven = False
             break
-        model.fix(goal.name, result.solution.goals[goal.name])
+        model.require_at_least_as_good({g.name: result.solution.goals[g.name] for g in goals[: number + 1]})
         best = assign_pods(problem, result.solution)
     return BaselineResult(best, bounds, proven, "" if best else "no solution in time")
 

@@ -95,7 +95,7 @@ def faults_of_relaxation(problem: Problem, plan: Outcome) -> list[Fault]:
                     faults.append(Fault(f"{tier.name}: the verifier rejects {claim.bound}", is_veto=True))
             if bound <= cost and (cost > 0 or tier.sense == "max") and relaxation.can_branch(given):
                 solver = new_solver(SolveOptions(workers=1), _TIER_WORK)
-                bound = relaxation.integer.solve_whole(given, cost + 1, start, solver)[0] or 0
+                bound = relaxation.branch(given, cost + 1, start, solver)[0] or 0
             if bound > cost:
                 faults.append(Fault(f"{tier.name}: the relaxation excludes a plan that attains {tier.value}"))
             given.append(cost)

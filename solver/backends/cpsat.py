@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal
 
@@ -14,11 +13,10 @@ from .. import work
 from .interrupts import run_interruptibly
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ...framework.definitions.arrays import Ints
     from ..options import SolveOptions
-
-SolverFactory = Callable[[float], cp_model.CpSolver]
-"""Creates a solver with a time limit in seconds."""
 
 
 def cp_solver(seconds: float = math.inf, *, workers: int = 1, seed: int = 0) -> cp_model.CpSolver:
@@ -166,3 +164,11 @@ def spent(solver: cp_model.CpSolver) -> float:
 def values(source: cp_model.CpSolver | Incumbent) -> Ints:
     """Return the value of every variable in the current solution."""
     return np.array(list(source.response_proto.solution), dtype=np.int64)
+
+
+def set_hint(model: cp_model.CpModel, solution: Ints | list[int] | None) -> None:
+    """Let the next search of a model start from the values of all variables, or from nothing."""
+    model.proto.clear_solution_hint()
+    if solution is not None:
+        model.proto.solution_hint.vars.extend(range(len(solution)))
+        model.proto.solution_hint.values.extend(np.asarray(solution).tolist())

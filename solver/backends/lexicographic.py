@@ -77,10 +77,7 @@ def solve_lexicographic(
             return best
         expression, maximize = goal.terms.expression(), goal.sense == "max"
         (model.maximize if maximize else model.minimize)(expression)
-        model.clear_hints()  # type: ignore[no-untyped-call]
-        start = best.solution or ()
-        model.proto.solution_hint.vars.extend(range(len(start)))
-        model.proto.solution_hint.values.extend(start)
+        cpsat.set_hint(model, best.solution)
         for workers, share in runs:
             solver = cpsat.new_solver(replace(options, workers=workers), share * deadline.remaining)
             result = cpsat.solve(solver, model, if_infeasible="proof", if_interrupted="return")

@@ -5,7 +5,6 @@ MathOpt is imported on first use, because most rounds need no LP.
 
 from __future__ import annotations
 
-import math
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -15,9 +14,7 @@ from ...encoders.linear import HIGHEST, LOWEST
 from .. import work
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from numpy.typing import ArrayLike, NDArray
+    from numpy.typing import NDArray
     from ortools.math_opt import model_pb2
     from ortools.math_opt.python import mathopt
     from ortools.util.python.solve_interrupter import SolveInterrupter
@@ -25,73 +22,9 @@ if TYPE_CHECKING:
     from .sparse_rows import Ints, Rows
 
     Floats = NDArray[np.float64]
-    Entries = tuple[ArrayLike, ArrayLike]
-    """Row indices and a column's coefficients in them; two scalars, or two arrays of equal length."""
 
 # Non-zeros above which the first-order method (PDLP) is faster than the simplex method (GLOP).
 LARGE = 1_000_000
-
-
-class OptimalSolution(NamedTuple):
-    """An optimal solution: primal values by variable and dual values by row."""
-
-    objective: float
-    values: Floats
-    duals: Floats
-
-
-class LinearProgram:
-    """An LP that changes between solves; each solve starts from the previous basis."""
-
-    def __init__(self, *, maximize: bool = False) -> None:
-        from ortools.math_opt.python import mathopt
-
-        self._model = mathopt.Model()
-        self._model.objective.is_maximize = self.maximize = maximize
-        self.rows: list[mathopt.LinearConstraint] = []
-        self.variables: list[mathopt.Variable] = []
-        self._solver: mathopt.IncrementalSolver | None = None
-
-    def add_rows(self, lower: ArrayLike = -math.inf, upper: ArrayLike = math.inf) -> Ints:
-        """Add an empty row for each pair of bounds and return the indices."""
-        first = len(self.rows)
-        for low, high in np.broadcast(lower, upper):
-            self.rows.append(self._model.add_linear_constraint(lb=float(low), ub=float(high)))
-        return np.arange(first, len(self.rows))
-
-    def add_variable(self, cost: float, *entries: Entries, lower: float = 0, upper: float = math.inf) -> int:
-        """Add a variable and return its index. Each of `entries` is (rows, its coefficients in them)."""
-        variable = self._model.add_variable(lb=float(lower), ub=float(upper))
-        if cost:
-            self._model.objective.set_linear_coefficient(variable, float(cost))
-        for rows, coefficients in entries:
-            indices, amounts = np.asarray(rows).ravel(), np.asarray(coefficients, dtype=float).ravel()
-            (nonzero,) = amounts.nonzero()
-            for row, amount in zip(indices[nonzero].tolist(), amounts[nonzero].tolist(), strict=True):
-                self.rows[row].set_coefficient(variable, amount)
-        self.variables.append(variable)
-        return len(self.variables) - 1
-
-    def optimize(self, seconds: float) -> OptimalSolution | None:
-        """Return the optimum, or None if there is none or it was not found in time."""
-        from ortools.math_opt.python import mathopt
-
-        limit = _solve_limits(seconds, len(self.rows))
-        for _ in range(2):  # after a failure, try once more with a new solver
-            try:
-                self._solver = self._solver or mathopt.IncrementalSolver(self._model, mathopt.SolverType.GLOP)
-                result = self._solver.solve(params=limit, model_params=_nonzeros_only())
-            except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails on a degenerate basis
-                self._solver = None
-                continue
-            _charge(result, len(self.rows), len(self.variables))
-            if result.termination.reason != mathopt.TerminationReason.OPTIMAL:
-                break
-            values = _dense(result.variable_values(), len(self.variables))
-            return OptimalSolution(
-                result.objective_value(), values, _dense(result.dual_values(), len(self.rows))
-            )
-        return None
 
 
 class LastIterate(NamedTuple):
@@ -129,7 +62,7 @@ def solve_rows(
             None,
             interrupter and interrupter.pybind_interrupter,
         )
-    except Exception:  # as in `LinearProgram.optimize`
+    except Exception:  # MathOpt 9.15 raises arbitrary types when GLOP fails
         return LastIterate()
     _charge(result, len(rows.row_lower), len(rows.variable_lower))
     if not result.solutions:
@@ -164,17 +97,6 @@ def _solve_limits(seconds: float, rows: int) -> mathopt.SolveParameters:
     return mathopt.SolveParameters(time_limit=timedelta(seconds=seconds), threads=1)
 
 
-def _nonzeros_only() -> mathopt.ModelSolveParameters:
-    """Ask for non-zero values only; converting a full result takes longer than solving."""
-    from ortools.math_opt.python import mathopt
-
-    return mathopt.ModelSolveParameters(
-        variable_values_filter=mathopt.VariableFilter(skip_zero_values=True),
-        dual_values_filter=mathopt.LinearConstraintFilter(skip_zero_values=True),
-        reduced_costs_filter=mathopt.VariableFilter(filtered_items=()),
-    )
-
-
 def _charge(result: Any, rows: int, variables: int) -> None:
     """Count a solve's deterministic effort towards the work limit."""
     iterations = result.solve_stats.simplex_iterations + result.solve_stats.first_order_iterations
@@ -191,12 +113,6 @@ def limits(bounds: Ints) -> Floats:
     floats[bounds == LOWEST] = -np.inf
     floats[bounds == HIGHEST] = np.inf
     return floats
-
-
-def _dense(sparse: Mapping[Any, float], size: int) -> Floats:
-    dense = np.zeros(size)
-    dense[[item.id for item in sparse]] = list(sparse.values())
-    return dense
 
 
 def _model(rows: Rows, cost: Ints) -> model_pb2.ModelProto:

@@ -150,17 +150,6 @@ def row_entry_positions(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
     return np.arange(len(owner)) + (start[picked] - np.cumsum(lengths) + lengths)[owner], owner
 
 
-def min_max_by_group(groups: Ints, values: Ints, number: int) -> tuple[Ints, Ints]:
-    """Return the minimum and maximum value of each of `number` groups; `values[i]` is in group `groups[i]`.
-
-    The values must not be negative. An empty group gets the largest int64 as its minimum, and the maximum -1.
-    """
-    minima, maxima = np.full(number, np.iinfo(np.int64).max), np.full(number, -1)
-    np.minimum.at(minima, groups, values)
-    np.maximum.at(maxima, groups, values)
-    return minima, maxima
-
-
 # Constraints read between progress reports.
 _PROGRESS_INTERVAL: Final = 1024
 

@@ -3,23 +3,21 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors
 from ..plans.objective import evaluate_outcome
 from ..plans.replay import inadmissible, replay_moves
 from ..search.audit import Audit
+from ..search.result import RoundResult, build_with_grace, result_without_search
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
-from .unsearched import build_with_grace, result_without_search
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable
 
     from ...framework.index.cluster import Cluster
-    from ...models.plan import MethodStats
-    from ...models.search_point import SearchPoint
     from ..engines.shared_round import SharedRound
     from ..options import Progress
     from ..plans.outcome import Outcome
@@ -39,24 +37,11 @@ class PartTask:
     warm_start: WarmStart = COLD
 
 
-@dataclass(frozen=True)
-class PartResult:
-    """The result of one part's search.
+class PartResult(NamedTuple):
+    """A part's result, the notes about internal errors, and the time spent on checking its bounds."""
 
-    Each of `bounds` assumes the plan's values in the higher tiers, whereas `trivial_bounds` hold for every
-    plan. The times in `points`, the search history, count from the start of this part's search.
-    """
-
-    best: Outcome
-    values: Mapping[str, int]
-    bounds: Mapping[str, int]
-    trivial_bounds: Mapping[str, int]
-    variables: int
-    constraints: int
-    interrupted: bool
-    points: tuple[SearchPoint, ...] = ()
+    result: RoundResult
     errors: tuple[str, ...] = ()
-    methods: tuple[MethodStats, ...] = ()
     audit_seconds: float = 0.0
 
 
@@ -69,32 +54,12 @@ def search_part(shared: SharedRound, task: PartTask, report: Callable[[Progress]
     try:
         problem = build_with_grace(cluster, start, Deadline(start + options.time_limit))
     except OutOfTime:
-        return unsearched_part(cluster, candidate, options.prefer, interrupted=False)
+        return PartResult(result_without_search(cluster, candidate, options.prefer))
     audit = Audit(cluster, options)
     allowance = audit.seconds
-    search = RoundSearch(problem, options, report, start, audit=audit)
     with collecting_errors() as errors:
-        search.run([candidate], task.warm_start)
-    return PartResult(
-        best=search.best,
-        values=search.valuation.by_name(),
-        bounds=dict(search.bounds),
-        trivial_bounds=search.trivial_bounds(),
-        variables=search.size[0],
-        constraints=search.size[1],
-        interrupted=search.interrupted,
-        points=search.points,
-        errors=tuple(errors),
-        methods=search.state.statistics(),
-        audit_seconds=allowance - audit.seconds,
-    )
-
-
-def unsearched_part(cluster: Cluster, candidate: Outcome, prefer: str, *, interrupted: bool) -> PartResult:
-    """Return the result of a part that there was no time to search."""
-    result = result_without_search(cluster, candidate, prefer)
-    values = result.valuation.by_name()
-    return PartResult(result.best, values, result.bounds, result.bounds, 0, 0, interrupted)
+        result = RoundSearch(problem, options, report, start, audit=audit).run([candidate], task.warm_start)
+    return PartResult(result, tuple(errors), allowance - audit.seconds)
 
 
 def with_admissibility_in_part(cluster: Cluster, greedy: Outcome) -> Outcome:

@@ -1,91 +1,58 @@
-"""Add up the search histories of a round's independent parts into the history of the round.
-
-A history is a list of *points*, each a tier's value and bound at some time. The round's bound for a tier is
-the sum of the parts' bounds while every part has proven the higher tiers, and otherwise the sum of their
-trivial bounds. The final bounds (`search.bounds_of_parts`) can be tighter.
-"""
+"""Add up the values and bounds of a round's independent parts. `search` shows why that is exact."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from itertools import groupby
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...models.search_point import SearchPoint
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ..plans.objective import TierValue
 
 
-@dataclass(frozen=True)
-class PartRecord:
-    """A part's points in the round's time, and each tier's initial value and unconditional bound."""
+class PartTiers(NamedTuple):
+    """A part's value, bound and unconditional bound in each tier."""
 
-    points: Sequence[SearchPoint]
-    initial_values: Mapping[str, int]
+    values: dict[str, int]
+    bounds: dict[str, int]
     trivial_bounds: Mapping[str, int]
 
 
-def added_up(base: Sequence[TierValue], parts: Sequence[PartRecord]) -> list[SearchPoint]:
-    """Return the round's points; `base` has the empty plan's values, which every part's values include."""
-    totals = {tier.name: _TierTotal(tier, parts) for tier in base}
-    events = sorted(
-        (
-            (point.seconds, k, number)
+def total(base: int, amounts: Iterable[int]) -> int:
+    """Add up a tier over the parts. Each includes `base`, the empty plan's value, which counts only once."""
+    return base + sum(amount - base for amount in amounts)
+
+
+def totals(base: Sequence[TierValue], parts: Sequence[PartTiers]) -> Iterator[tuple[str, int, int]]:
+    """Yield the name, value and bound of each tier of the round, given the tiers of the empty plan."""
+    unproven: set[int] = set()
+    for tier in base:
+        # If another part can still improve in a tier above, part k may get worse in it at no total cost. Its
+        # bound assumes that it does not, so it no longer applies.
+        bounds = [
+            (part.trivial_bounds if unproven - {k} else part.bounds)[tier.name]
             for k, part in enumerate(parts)
-            for number, point in enumerate(part.points)
-        ),
-    )
-    points: list[SearchPoint] = []
-    for position, (seconds, k, number) in enumerate(events):
-        point = parts[k].points[number]
-        totals[point.tier].update(k, point)
-        # Report only after the last of several simultaneous points.
-        if position + 1 < len(events) and events[position + 1][0] == seconds:
-            continue
-        proven_above = True
-        for tier in totals.values():
-            value, bound = tier.value_and_bound(proven_above)
-            proven_above &= tier.proven
-            if tier.reported != (value, bound):
-                tier.reported = value, bound
-                points.append(SearchPoint(seconds=seconds, tier=tier.name, value=value, bound=bound))
-    return points
+        ]
+        values = [part.values[tier.name] for part in parts]
+        unproven |= {k for k, value in enumerate(values) if value != bounds[k]}
+        bound = total(tier.value, bounds)
+        yield tier.name, total(tier.value, values), bound if tier.sense == "max" else max(0, bound)
 
 
-class _TierTotal:
-    """One tier summed over the parts; `reported` is its last value and bound."""
-
-    def __init__(self, base: TierValue, parts: Sequence[PartRecord]) -> None:
-        self.name, self._sense, self._base = base.name, base.sense, base.value
-        self._trivial_bounds = [part.trivial_bounds[self.name] for part in parts]
-        self._values = [part.initial_values[self.name] for part in parts]
-        self._bounds = list(self._trivial_bounds)
-        self._value = sum(self._values)
-        self._bound = sum(self._bounds)
-        self._trivial_bound = sum(self._trivial_bounds)
-        self._unproven_parts = sum(v != b for v, b in zip(self._values, self._bounds, strict=True))
-        self.reported: tuple[int, int] | None = None
-
-    def update(self, k: int, point: SearchPoint) -> None:
-        """Update a part's value and bound."""
-        bound = self._trivial_bounds[k] if point.bound is None else point.bound
-        self._value += point.value - self._values[k]
-        self._bound += bound - self._bounds[k]
-        if self._values[k] != self._bounds[k]:
-            self._unproven_parts -= 1
-        if point.value != bound:
-            self._unproven_parts += 1
-        self._values[k], self._bounds[k] = point.value, bound
-
-    @property
-    def proven(self) -> bool:
-        """Whether every part attains its bound."""
-        return not self._unproven_parts
-
-    def value_and_bound(self, proven_above: bool) -> tuple[int, int]:
-        """Return the round's value and bound; `proven_above` says whether all higher tiers are proven."""
-        repeated_base = self._base * (len(self._values) - 1)
-        bound = (self._bound if proven_above else self._trivial_bound) - repeated_base
-        return self._value - repeated_base, bound if self._sense == "max" else max(0, bound)
+def added_up(
+    base: Sequence[TierValue], parts: Sequence[PartTiers], points: Iterable[tuple[float, int, SearchPoint]]
+) -> Iterator[SearchPoint]:
+    """Yield the round's history. Each of `points`, with its time in the round, updates one of the `parts`."""
+    previous: list[tuple[str, int, int]] = []
+    for seconds, simultaneous in groupby(sorted(points, key=lambda each: each[0]), lambda each: each[0]):
+        for _, k, point in simultaneous:
+            values, bounds, trivial_bounds = parts[k]
+            values[point.tier] = point.value
+            bounds[point.tier] = trivial_bounds[point.tier] if point.bound is None else point.bound
+        current = list(totals(base, parts))
+        for tier, value, bound in (each for each in current if each not in previous):
+            yield SearchPoint(seconds=seconds, tier=tier, value=value, bound=bound)
+        previous = current

@@ -23,10 +23,12 @@ their bounds in the higher tiers; after that, its unconditional bound does. The 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from functools import partial
 from math import sqrt
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError
 from ...models.plan import MethodStats
@@ -40,33 +42,24 @@ from ..engines.shared_round import SharedRound
 from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
-from ..plans.trivial_bounds import counted_bounds
+from ..plans.trivial_bounds import trivial_bound
 from ..search.array_search import bound_open_tiers, new_relaxation
 from ..search.audit import Audit
 from ..search.incumbent import Incumbent
+from ..search.result import RoundResult, build_with_grace, result_without_search
 from ..search.tier_search import RoundSearch
 from ..warm import COLD, WarmStart
 from .components import Part, find_parts, merged
 from .outcomes import restrict, unite
-from .part_search import (
-    PartResult,
-    PartTask,
-    search_part,
-    unsearched_part,
-    with_admissibility_in_part,
-)
-from .progress import CombinedProgress
-from .records import PartRecord, added_up
-from .unsearched import build_with_grace, result_without_search
+from .part_search import PartTask, search_part, with_admissibility_in_part
+from .records import PartTiers, added_up, total, totals
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
-    from ...models.search_point import SearchPoint
     from ..options import Progress, ProgressCallback, SolveOptions
-    from ..plans.objective import ObjectiveVector
     from ..search.late_baseline import LateBaseline
 
 # A part's *weight* is its number of (class, node) pairs. Parts that are lighter than this are merged.
@@ -76,20 +69,6 @@ MAX_PARTS = 32
 
 # Share of the time for bounding the whole round, if the bounds of its parts do not add up.
 _BOUNDING_SHARE = 0.07
-
-
-@dataclass(frozen=True)
-class RoundResult:
-    """A round's best plan, each tier's bound, and the search history."""
-
-    best: Outcome
-    valuation: ObjectiveVector
-    bounds: Mapping[str, Bound]
-    variables: int
-    constraints: int
-    interrupted: bool
-    points: tuple[SearchPoint, ...] = ()
-    methods: tuple[MethodStats, ...] = ()
 
 
 def search_round(
@@ -117,7 +96,7 @@ def search_round(
             build_with_grace(cluster, start, deadline, listener) if baseline is None else baseline.problem
         )
     except OutOfTime:
-        return round_unsearched(cluster, greedy, options.prefer, interrupted=False)
+        return result_without_search(cluster, greedy, options.prefer)
     parts: Sequence[Part] = ()
     # After the deadline, one pass over the whole round is cheaper than splitting it.
     if not (deadline.expired or baseline or _leaves_nothing_to_gain(problem, greedy, options.prefer)):
@@ -131,16 +110,7 @@ def search_round(
         search = RoundSearch(
             problem, options, progress, start, listener=listener, baseline=baseline, audit=audit
         )
-        search.run([greedy], warm_start)
-        return RoundResult(
-            search.best,
-            search.valuation,
-            search.state.incumbent.bounds(),
-            *search.size,
-            interrupted=search.interrupted,
-            points=search.points,
-            methods=search.state.statistics(),
-        )
+        return search.run([greedy], warm_start)
     return _PartSearches(problem, greedy, options, progress, start, warm_start, audit).search(parts)
 
 
@@ -152,36 +122,7 @@ def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> 
     return not evaluate_outcome(problem.cluster, outcome, prefer).by_name()[FALLBACK]
 
 
-def round_unsearched(cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool) -> RoundResult:
-    """Return the result of a round that there was no time to search."""
-    result = result_without_search(cluster, greedy, prefer)
-    return RoundResult(
-        result.best,
-        result.valuation,
-        counted_bounds(cluster, result.bounds),
-        variables=0,
-        constraints=0,
-        interrupted=interrupted,
-    )
-
-
-def bounds_of_parts(names: Iterable[str], results: Sequence[PartResult]) -> Iterator[list[int]]:
-    """Yield, for each tier, the bounds of the parts that hold in the whole round."""
-    applies = [True] * len(results)
-    for name in names:
-        pairs = zip(results, applies, strict=True)
-        bounds = [(result.bounds if is_valid else result.trivial_bounds)[name] for result, is_valid in pairs]
-        yield bounds
-        unproven = {k for k, result in enumerate(results) if bounds[k] != result.values[name]}
-        # If another part can still improve in this tier, part k may get worse in it at no total cost. Its
-        # later bounds assume that it does not, so they no longer apply.
-        for k in range(len(results)):
-            other_unproven_parts = unproven - {k}
-            if other_unproven_parts:
-                applies[k] = False
-
-
-def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
+def _total_statistics(results: Sequence[RoundResult]) -> tuple[MethodStats, ...]:
     by_name: dict[str, list[MethodStats]] = {}
     for method in (method for result in results for method in result.methods):
         by_name.setdefault(method.name, []).append(method)
@@ -195,15 +136,6 @@ def _total_statistics(results: Sequence[PartResult]) -> tuple[MethodStats, ...]:
         )
         for name, parts in by_name.items()
     )
-
-
-def _note_lost_worker(lost: Lost) -> None:
-    """Turn a lost worker's error into a note on the plan; its part keeps greedy's plan.
-
-    The error is raised so that `containing_errors` decides, as for any other, whether it is fatal instead.
-    """
-    with failures.containing_errors():
-        raise lost.error
 
 
 class _PartSearches:
@@ -231,39 +163,36 @@ class _PartSearches:
         self._deadline = Deadline(start + options.time_limit).reserving(self._bounding_seconds)
         self._empty_plan = evaluate_outcome(cluster, Outcome(), options.prefer)
         self._start_times: dict[int, float] = {}
+        self._reports: dict[tuple[str, str], dict[int, int]] = defaultdict(dict)  # by tier, field and part
 
     def search(self, parts: Sequence[Part]) -> RoundResult:
         """Search the parts and combine their results."""
         shared = SharedRound(self._cluster.snapshot, self._options, [self._cluster])
-        results: dict[int, PartResult] = {}
+        results: dict[int, RoundResult] = {}
         interrupted = False
-        progress = CombinedProgress(
-            [t.name for t in self._empty_plan.tiers], self._empty_plan.by_name(), len(parts)
-        )
         try:
             with engine_for(self._options, len(parts)) as engine:
                 tasks = self._tasks(parts, engine.slots, results)
-                for number, result in engine.run(
-                    search_part, shared, tasks, lambda k, item: self._show_progress(progress.record(k, item))
+                for number, answer in engine.run(
+                    search_part, shared, tasks, partial(self._show_progress, len(parts))
                 ):
-                    if isinstance(result, Lost):
-                        results[number] = replace(self._unsearched(parts[number]), interrupted=False)
-                        _note_lost_worker(result)
-                        continue
-                    failures.report(result.errors)
-                    self._audit.seconds -= result.audit_seconds / engine.slots
-                    results[number] = result
-                    progress.record_result(number, result.values, result.bounds)
+                    if isinstance(answer, Lost):
+                        results[number] = self._unsearched(parts[number])
+                        with failures.containing_errors():  # which makes it a note, or fatal
+                            raise answer.error
+                    else:
+                        results[number], errors, audit_seconds = answer
+                        failures.report(errors)
+                        self._audit.seconds -= audit_seconds / engine.slots
         except KeyboardInterrupt:
             interrupted = True
         interrupted |= len(results) < len(parts) or any(result.interrupted for result in results.values())
-        for number, part in enumerate(parts):
-            if number not in results:
-                results[number] = self._unsearched(part)
-        return self._combine([results[k] for k in range(len(parts))], interrupted)
+        return self._combine(
+            [results.get(k) or self._unsearched(part) for k, part in enumerate(parts)], interrupted
+        )
 
     def _tasks(
-        self, parts: Sequence[Part], slots: int, results: Mapping[int, PartResult]
+        self, parts: Sequence[Part], slots: int, results: Mapping[int, RoundResult]
     ) -> Iterator[PartTask]:
         """Yield the parts, the smallest first: time that these do not need is left for the others.
 
@@ -298,34 +227,42 @@ class _PartSearches:
         start = self._warm_start.start
         return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 
-    def _unsearched(self, part: Part) -> PartResult:
-        """Return the result of a part without a search, marked as interrupted."""
+    def _unsearched(self, part: Part) -> RoundResult:
+        """Return the result of a part without a search."""
         cluster = self._cluster.with_queue(part.pods)
         candidate = with_admissibility_in_part(cluster, restrict(self._cluster, self._greedy, part))
-        return unsearched_part(cluster, candidate, self._options.prefer, interrupted=True)
+        return result_without_search(cluster, candidate, self._options.prefer)
 
-    def _show_progress(self, progress: Progress) -> None:
+    def _show_progress(self, n_parts: int, part: int, progress: Progress) -> None:
+        """Report a tier's totals over the parts; each is None until every part has reported it."""
+        sums: dict[str, Any] = {}
+        for field in ("incumbent", "bound"):
+            reports = self._reports[progress.tier, field]
+            if (amount := getattr(progress, field)) is not None:
+                reports[part] = amount
+            base = self._empty_plan.by_name()[progress.tier]
+            sums[field] = total(base, reports.values()) if len(reports) == n_parts else None
         if self._progress is not None:
-            self._progress(replace(progress, seconds=peek_clock() - self._start))
+            self._progress(replace(progress, seconds=peek_clock() - self._start, **sums))
 
-    def _combine(self, results: Sequence[PartResult], interrupted: bool) -> RoundResult:
+    def _combine(self, results: Sequence[RoundResult], interrupted: bool) -> RoundResult:
         """Unite the parts' plans and add up their bounds. If a gap remains, try to bound the whole round."""
         best = unite([result.best for result in results])
         valuation = evaluate_outcome(self._cluster, best, self._options.prefer)
         sums = {}
-        empty_values = self._empty_plan.by_name()
-        part_bounds = bounds_of_parts(empty_values, results)
-        for k, (tier, bounds) in enumerate(zip(valuation.tiers, part_bounds, strict=True)):
-            # Every part includes the empty plan's value, which the round counts only once.
-            constant = empty_values[tier.name] * (len(results) - 1)
-            total = sum(result.values[tier.name] for result in results) - constant
-            if total != tier.value:
-                message = f"{tier.name}: the components add up to {total}, the round has {tier.value}"
-                raise InternalError(message, {"parts": [dict(result.values) for result in results]})
-            bound = sum(bounds) - constant
-            if tier.sense == "min":
-                bound = max(0, bound)  # a minimised tier is never negative
-            sums[tier.name] = Bound(tier.name, bound, Source.COMPONENTS, valuation.costs[:k])
+        parts = [
+            PartTiers(
+                r.valuation.by_name(), {name: b.value for name, b in r.bounds.items()}, r.trivial_bounds
+            )
+            for r in results
+        ]
+        for k, (name, value, bound) in enumerate(totals(self._empty_plan.tiers, parts)):
+            if value != valuation.tiers[k].value:
+                message = (
+                    f"{name}: the components add up to {value}, the round has {valuation.tiers[k].value}"
+                )
+                raise InternalError(message, {"parts": [part.values for part in parts]})
+            sums[name] = Bound(name, bound, Source.COMPONENTS, valuation.costs[:k])
         incumbent = Incumbent.inheriting(self._cluster, best, valuation, sums)
         if any(incumbent.bound(tier.name) != tier.value for tier in valuation.tiers) and not interrupted:
             # Use the time that was reserved for bounding the round as a whole.
@@ -334,36 +271,26 @@ class _PartSearches:
                 if relaxation := new_relaxation(self._problem, self._options.seed, deadline):
                     self._audit.relaxation = relaxation
                     bound_open_tiers(relaxation, incumbent, deadline)
-        records = [self._record(k, part) for k, part in enumerate(results)]
+        points = [
+            (round(self._start_times[k] + point.seconds, 3), k, point)
+            for k, result in enumerate(results)
+            for point in result.points
+        ]
         return RoundResult(
             best,
             valuation,
             bounds=incumbent.bounds(),
+            trivial_bounds={name: trivial_bound(self._cluster, name) for name in sums},
             variables=sum(result.variables for result in results),
             constraints=sum(result.constraints for result in results),
             interrupted=interrupted,
-            points=tuple(added_up(self._empty_plan.tiers, records)),
+            points=tuple(added_up(self._empty_plan.tiers, list(map(self._initial_tiers, results)), points)),
             methods=_total_statistics(results),
         )
 
-    def _record(self, number: int, part: PartResult) -> PartRecord:
-        """Return a part's history in the round's time, starting from greedy's plan or the empty one."""
-        start_time = self._start_times.get(number, 0.0)
-        points = [
-            point.model_copy(update={"seconds": round(start_time + point.seconds, 3)})
-            for point in part.points
-        ]
-        return PartRecord(points, self._initial_values(part), part.trivial_bounds)
-
-    def _initial_values(self, part: PartResult) -> dict[str, int]:
-        """Return the tier values that a part had before its search."""
-        final_values = dict(part.values)
-        if not part.points:  # no progress was recorded
-            return final_values
-        if not self._greedy.admissible:  # the only plan known to be valid was the empty one
-            return final_values | self._empty_plan.by_name()
-        # The search started from greedy's plan, whose values by part are not kept. Use the earliest recorded.
-        earliest_values: dict[str, int] = {}
-        for point in part.points:
-            earliest_values.setdefault(point.tier, point.value)
-        return final_values | earliest_values
+    def _initial_tiers(self, part: RoundResult) -> PartTiers:
+        """Return a part's first tiers: its earliest points, unless only the empty plan was valid."""
+        values = part.valuation.by_name() | {point.tier: point.value for point in reversed(part.points)}
+        if part.points and not self._greedy.admissible:
+            values = self._empty_plan.by_name()
+        return PartTiers(values, dict(part.trivial_bounds), part.trivial_bounds)

@@ -109,11 +109,12 @@ class LocalSearch:
         with self._walk() as (walk, pinned):
             if (start := self.best) is None:
                 return False
-            with expiring_when(lambda: (self.best or start).costs[:tier] < start.costs[:tier]):
+            costs = start.costs[:tier]
+            with expiring_when(lambda: self.best is not None and self.best.costs[:tier] < costs):
                 if tier < self._lowest_refined_tier:  # first try to keep the work on that tier
                     solution = walk.improve_in_place(start, tier, deadline.fraction(_IN_PLACE_SHARE))
                     if self._offer(solution, pinned) and solution:
-                        if solution.costs[:tier] < start.costs[:tier]:
+                        if solution.costs[:tier] < costs:
                             return True
                         start = solution
                 if improved := self._offer(walk.improve(start, tier, deadline), pinned):

@@ -128,13 +128,6 @@ class RoundModel:
         np.add.at(cost, [v.index for v in terms.variables], [sign * c for c in terms.coefficients])
         return cost
 
-    def fix(self, name: str, value: int) -> None:
-        """Require a tier to be no worse than a value that a replayed plan attains."""
-        goal = self.goals[name]
-        expression = goal.terms.expression()
-        model = self.context.model
-        model.add(expression >= value if goal.sense == "max" else expression <= value)
-
     def require_at_least_as_good(self, values: Mapping[str, int]) -> None:
         """Require some tiers to be no worse than `values`, which replace those of the previous call."""
         proto = self.context.model.proto
@@ -281,10 +274,7 @@ class RoundModel:
         model = self.context.model
         objective = WeightedSum([self.goals[n] for n in names])
         model.minimize(objective.terms.expression())
-        model.clear_hints()  # type: ignore[no-untyped-call]
-        if self.values is not None:
-            model.proto.solution_hint.vars.extend(range(len(self.values)))
-            model.proto.solution_hint.values.extend(self.values.tolist())
+        cpsat.set_hint(model, self.values)
         solver = self.new_solver(seconds)
         solver.parameters.num_workers = workers or self.options.workers
 

@@ -20,7 +20,7 @@ import numpy as np
 from ...models.checkpoints import with_checkpoints
 from ..arrays.capacities import capacities_of
 from ..arrays.shares import Shares, build_shares, capacity_names
-from ..backends.lp import LinearProgram
+from ..bounds.lp_relaxation import solve_inequalities
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -138,26 +138,29 @@ def _best_values(sizes: Ints, counts: Ints, pods: Ints, cards: Ints) -> Ints:
     distinct, size_of = np.unique(sizes, return_inverse=True)
     capacities, copies = np.unique(cards[cards > 0], return_counts=True)
     values = np.zeros(cards.max() + 1, dtype=np.int64)
-    program = LinearProgram(maximize=True)
-    size_rows = program.add_rows(upper=np.zeros(len(distinct)))  # shares needed minus shares cut from cards
-    card_rows = program.add_rows(upper=copies)
-    for row, count, upper in zip(size_rows[size_of], counts, pods, strict=True):
-        program.add_variable(1, (row, count), upper=upper)
+    # A row for each size has the shares needed minus those cut from cards. One for each capacity follows.
+    rows: list[tuple[dict[int, int], int]] = [({}, limit) for limit in [0] * len(distinct) + copies.tolist()]
+    for k, (row, count) in enumerate(zip(size_of, counts, strict=True)):
+        rows[row][0][k] = count
+    upper, cost = pods.tolist(), dict.fromkeys(range(len(pods)), -1)
     for _ in range(_ROUNDS if len(distinct) else 0):
-        if (solution := program.optimize(_LP_SECONDS)) is None:
+        if (duals := solve_inequalities(rows, upper, cost, _LP_SECONDS).duals) is None:
             break
-        prices = np.rint(np.clip(solution.duals, 0, _MAX_DUAL) * _SCALE).astype(np.int64)
-        values, last = _knapsack(distinct, prices[size_rows], len(values))
+        prices = np.rint(np.clip(-duals, 0, _MAX_DUAL) * _SCALE).astype(np.int64)
+        size_prices, card_prices = np.split(prices, [len(distinct)])
+        values, last = _knapsack(distinct, size_prices, len(values))
         rounding_margin = len(distinct)  # each price is rounded to an integer
-        improving = np.flatnonzero(values[capacities] > _MIN_GAIN * prices[card_rows] + rounding_margin)
+        improving = np.flatnonzero(values[capacities] > _MIN_GAIN * card_prices + rounding_margin)
         if not len(improving):
             break
-        for k in improving:
-            pattern, left = np.zeros(len(distinct)), capacities[k]
+        for k in improving.tolist():
+            left, column = capacities[k], len(upper)
             while last[left] >= 0:
-                pattern[last[left]] += 1
+                terms = rows[last[left]][0]
+                terms[column] = terms.get(column, 0) - 1
                 left -= distinct[last[left]]
-            program.add_variable(0, (size_rows, -pattern), (card_rows[k], 1))
+            rows[len(distinct) + k][0][column] = 1
+            upper.append(copies[k] + 1)  # never attained, so that the row has the dual value
     return values
 
 

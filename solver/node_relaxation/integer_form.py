@@ -26,7 +26,7 @@ from .columns import Columns
 from .tier_program import TierProgram
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from ...framework.definitions.arrays import Ints
     from .program import Program
@@ -47,49 +47,12 @@ class Row(NamedTuple):
     limit: int
 
 
-class IntegerResult(NamedTuple):
-    """A bound on the tier's cost, and the best solution as triples (variable, node type, count).
-
-    `complete` means that solving again would not help.
-    """
-
-    bound: int | None
-    solution: Ints | None
-    complete: bool
-
-
 def count_pairs(program: Program, upper: Ints) -> int:
     """Count the pairs of a pending variable with a positive `upper` bound and a node type that it may use."""
     is_used = upper[: len(program.classes)] > 0
     # `allowed` holds sets of node types, and `region` says which set each pending variable may use.
     n_feasible_types = program.allowed.sum(axis=1)[program.region]
     return int(n_feasible_types[is_used].sum())
-
-
-def new_model(upper: Ints, rows: Iterable[Row]) -> cp_model.CpModel:
-    """Return a model with variables from zero to their `upper` bounds."""
-    model = cp_model.CpModel()
-    for limit in upper.tolist():
-        model.proto.variables.add().domain.extend((0, limit))
-    for row in with_checkpoints(rows):
-        linear = model.proto.constraints.add().linear
-        linear.vars.extend(row.columns)
-        linear.coeffs.extend(row.coefficients)
-        linear.domain.extend((cp_model.INT_MIN, row.limit))
-    return model
-
-
-def solve_with_lp(model: cp_model.CpModel, objective: Row, solver: cp_model.CpSolver) -> cpsat.Result:
-    """Minimise an objective, with all rows in the LP from the start."""
-    model.proto.clear_objective()
-    model.proto.objective.vars.extend(objective.columns)
-    model.proto.objective.coeffs.extend(objective.coefficients)
-    parameters = solver.parameters
-    parameters.linearization_level = 2
-    parameters.cp_model_probing_level = 0
-    parameters.add_lp_constraints_lazily = False
-    parameters.root_lp_iterations = _ROOT_ITERATIONS
-    return cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
 
 
 class IntegerForm:
@@ -99,8 +62,6 @@ class IntegerForm:
     ----------
     node_type, upper : int64[columns]
         Each column's node type and upper bound.
-    on_node : bool[columns]
-        Whether a column counts placements or evictions on its node type.
     objective : Row
         The tier's cost, minus `unavoidable_cost`.
     unavoidable_cost : int
@@ -115,41 +76,43 @@ class IntegerForm:
         self.is_relevant = self._tier_program.is_relevant
         self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
         self._variable, self.node_type, self.upper = self._columns().T
-        self.on_node = self._variable < program.first_auxiliary
         rows = dict(with_checkpoints(self._rows(self._tier_program.limits(given).tolist())))
         self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))  # row t is the cost of tier t
         self.rows = [*rows.values(), *self._requirement_rows()]
 
-    def solve(self, cost: int, solver: cp_model.CpSolver) -> IntegerResult:
-        """Look for a solution that is cheaper than a plan's `cost`."""
+    def solve(self, cost: int, solver: cp_model.CpSolver) -> tuple[int | None, Ints | None, bool]:
+        """Return a bound, a solution below a plan's `cost`, and whether solving again would not help.
+
+        The solution has a triple (variable, node type, count) for each column with a positive value.
+        """
         is_cheaper = self.objective._replace(limit=cost - self.unavoidable_cost - 1)
-        model = new_model(self.upper, [*self.rows, is_cheaper])
-        result = solve_with_lp(model, self.objective, solver)
+        model = cp_model.CpModel()
+        for limit in self.upper.tolist():
+            model.proto.variables.add().domain.extend((0, limit))
+        for row in with_checkpoints([*self.rows, is_cheaper]):
+            linear = model.proto.constraints.add().linear
+            linear.vars.extend(row.columns)
+            linear.coeffs.extend(row.coefficients)
+            linear.domain.extend((cp_model.INT_MIN, row.limit))
+        model.proto.objective.vars.extend(self.objective.columns)
+        model.proto.objective.coeffs.extend(self.objective.coefficients)
+        parameters = solver.parameters  # all rows are in the LP from the start
+        parameters.linearization_level = 2
+        parameters.cp_model_probing_level = 0
+        parameters.add_lp_constraints_lazily = False
+        parameters.root_lp_iterations = _ROOT_ITERATIONS
+        result = cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
         if result.infeasible:
-            return IntegerResult(cost, None, complete=True)
+            return cost, None, True
         bound = None
         if result.bound is not None:
             step = int(self._program.tier_granularity[self._tier_program.tier])  # divides every cost
             rounded_up = -(-(result.bound + self.unavoidable_cost) // step) * step
             bound = min(rounded_up, cost)
         if not result.has_solution:
-            return IntegerResult(bound, None, complete=result.invalid)  # CP-SAT would reject the model again
-        return IntegerResult(bound, self.counts(cpsat.values(solver)), complete=result.optimal)
-
-    def counts(self, values: Ints) -> Ints:
-        """Return a triple (variable, node type, count) for each column with a positive value."""
-        return np.column_stack((self._variable, self.node_type, values))[values > 0]
-
-    def values(self, placements: Ints, evictions: Ints) -> Ints:
-        """Return a plan's column values, from a pair (variable, node) per new pod and evictions by class."""
-        program, types = self._program, self._program.n_types
-        # Encode each pair of a variable and a node type as one number, and count each column's pods.
-        placed = np.sort(placements[:, 0] * types + program.type_of_node[placements[:, 1]])
-        keys = self._variable * types + self.node_type
-        values = np.searchsorted(placed, keys, "right") - np.searchsorted(placed, keys)
-        victims = self.on_node & (self._variable >= len(program.classes))
-        values[victims] = evictions[self._variable[victims] - len(program.classes)]
-        return np.asarray(np.minimum(values, self.upper))
+            return bound, None, result.invalid  # CP-SAT would reject the model again
+        values = cpsat.values(solver)
+        return bound, np.column_stack((self._variable, self.node_type, values))[values > 0], result.optimal
 
     def _columns(self) -> Ints:
         """Return a triple (variable, node type, upper bound) for each column, the placements first."""

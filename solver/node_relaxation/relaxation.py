@@ -4,7 +4,7 @@ The relaxation lets each node take a convex combination of *patterns*, the sets 
 tier it first solves the cheaper *linear form*, in which pods are divisible, and then the pattern form
 (`master`). An *iteration* solves the master over the known columns, and then *prices*: a knapsack for each
 node type finds new columns, and gives a `DualBound`. Dives (`rounding`) turn the fractional solution into
-assignments, and `integer_search` branches.
+assignments, and `integer_form` branches.
 
 A tier is identified by `given`, the costs of the tiers above it, and `cost` is the best plan's cost in it.
 Three numbers, all in units of the tier's cost, steer the work:
@@ -24,14 +24,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from .integer_form import MAX_PAIRS, count_pairs
-from .integer_search import IntegerSearch
+from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
 from .master import DualBound, Master
 from .program import build_program
-from .rounding import DiveStyle, counts_of, dive, from_patterns, patterns_to_keep
+from .rounding import DiveStyle, counts_of, dive, from_counts, from_patterns, patterns_to_keep
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from ortools.sat.python.cp_model import CpSolver
 
     from ..arrays.model import ArrayModel, Assignment
     from ..deadline import Deadline
@@ -265,10 +266,20 @@ class NodeRelaxation:
         search.plateau = None
         return from_patterns(self.model, master, result.patterns, plan)
 
+    def branch(
+        self, given: Sequence[int], cost: int, plan: Assignment, solver: CpSolver
+    ) -> tuple[int | None, Assignment | None, bool]:
+        """Return the result of `IntegerForm.solve`, with the solution as an assignment."""
+        form = IntegerForm(self.program, given)
+        bound, counts, complete = form.solve(cost, solver)
+        if counts is None:
+            return bound, None, complete
+        return bound, from_counts(self.model, self.program, form.is_relevant, counts, plan), complete
+
     @cached_property
-    def integer(self) -> IntegerSearch:
-        """The searches on the integer form of the same program."""
-        return IntegerSearch(self.model, self.program, self._random)
+    def integer_size(self) -> int:
+        """The most pairs of a class and a node type in an integer form that is solved."""
+        return min(count_pairs(self.program, self.program.upper), MAX_PAIRS)
 
     def can_branch(self, given: Sequence[int]) -> bool:
         """Whether a tier has started, and its integer form is small enough."""

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
     from ...framework.index.cluster import Cluster
     from ..deadline import Deadline
-    from ..decomposition.search import RoundResult
+    from ..search.result import RoundResult
 
 
 def polished(

@@ -14,7 +14,7 @@ from ...models.tiers import FALLBACK
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, RackNeighbourhoods
+from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
 
@@ -104,7 +104,6 @@ class RelaxedRound(RelaxedProblem):
             ColumnGeneration(self, share=3.0, urgent=True),
             Dive(self, share=4.0),
             IntegerProgram(self, share=integer_share),
-            RackNeighbourhoods(self, share=16.0),
         ]
 
     @property

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from functools import cached_property
-from random import Random
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -26,7 +25,7 @@ from ...framework.rules.groups import groups
 from ...models import tiers
 from ..backends import cpsat
 from ..backends.cpsat import cp_solver
-from ..deadline import NEVER, Deadline
+from ..deadline import Deadline
 from ..model.round_model import RoundModel
 from ..ordering.assignment import Assignment
 from ..ordering.components import relations_of
@@ -41,7 +40,6 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ..options import SolveOptions
 
-_NEIGHBOURHOOD_SECONDS = 0.3
 _ALTERNATIVE_SHARE = 0.6  # of the time, for each of several alternative models
 _MIN_PARALLEL_WORKERS = 8  # any of CP-SAT's strategies may find the proof
 _LARGE_MODEL = 1_500  # variables from which presolve would take most of the time
@@ -51,7 +49,6 @@ _DOMAIN_SECONDS = 2.0  # for placing the pods of one domain
 _MIN_SECONDS = 0.1
 _CHOICE_SHARE = 0.8  # of the time, for choosing domains; the rest is for placing pods in them
 _LEVEL_SHARE = 0.6  # of that, for a level that is not the last
-_FIRST_SOLUTION_SHARE = 0.1  # of a level's time; after it, neighbourhood search takes over any solution
 
 
 _Floors = tuple[int, ...]
@@ -247,60 +244,19 @@ class DomainRelaxation:
             else:
                 model.maximize(members)
                 if best is not None:
-                    _set_hint(model, best)
+                    cpsat.set_hint(model, cpsat.values(best))
                 end = deadline.fraction(1 if level == min(master.placed_members) else _LEVEL_SHARE)
-                result, solver = self._search(
-                    model, end, accept_any_after=end.fraction(_FIRST_SOLUTION_SHARE)
-                )
+                result, solver = self._search(model, end)
                 if is_relaxation:
                     with_cuts.record(floors, result)
                 if not result.has_solution:
                     break
+                best = solver
                 if result.optimal:
-                    best = with_cuts.solutions[floors] = solver
-                else:
-                    best = self._improve(master, model, solver, result.bound or 0, end)
+                    with_cuts.solutions[floors] = solver
             floors = (*floors, int(best.value(members)))
             model.add(members >= floors[-1])
         return None if best is None else master.chosen(best)
-
-    def _improve(
-        self,
-        master: DomainMaster,
-        model: cp_model.CpModel,
-        best: cp_model.CpSolver,
-        bound: int,
-        deadline: Deadline,
-    ) -> cp_model.CpSolver:
-        """Improve the solution of `best` by large-neighbourhood search; return the solver with the best one.
-
-        Each step frees the variables of the domains around a few random nodes, and fixes the others.
-        """
-        random = Random(self.options.seed)
-        counts = list(master.counts.values())
-        size = 2.0  # the number of random nodes
-        domains = np.array([count.nodes for count in counts])  # by variable: the mask of its domain's nodes
-        nodes = np.flatnonzero(domains.any(axis=0)).tolist()
-        # A domain with all nodes would free everything.
-        partial_domains = domains[domains.sum(axis=1) < len(nodes)]
-        while not deadline.expired and best.objective_value < bound:
-            has_drawn_node = partial_domains[:, random.choices(nodes, k=round(size))].any(axis=1)
-            freed_nodes = partial_domains[has_drawn_node].any(axis=0)
-            has_freed_node = domains[:, freed_nodes].any(axis=1)  # by variable
-            fixed_variables = np.flatnonzero(~has_freed_node) if freed_nodes.any() else ()
-            part = model.clone()
-            solver = self._solver(model, min(deadline, Deadline.after(_NEIGHBOURHOOD_SECONDS)))
-            for k in fixed_variables:
-                part.add(counts[k].variable == best.value(counts[k].variable))
-            solver.parameters.num_workers = 1
-            solver.parameters.random_seed = random.getrandbits(30)
-            result = cpsat.solve(solver, part, if_infeasible="no_solution")
-            if _placed_pods(result, solver) >= best.objective_value:
-                best = solver
-            if result.optimal and not len(fixed_variables):
-                break
-            size = max(2.0, size * (1.02 if result.optimal else 0.9))
-        return best
 
     def _expand(
         self, with_cuts: _MasterWithCuts, chosen: list[tuple[int, int]], deadline: Deadline
@@ -320,7 +276,7 @@ class DomainRelaxation:
             self._start_all(model, pairs)
             placement_tiers = [tiers.scheduled(level) for level in part.levels]
             seconds = max(_MIN_SECONDS, deadline.remaining)
-            result = model.search(placement_tiers, min(_DOMAIN_SECONDS, seconds), _ignore_progress)
+            result = model.search(placement_tiers, min(_DOMAIN_SECONDS, seconds), lambda *_: None)
             if result.interrupted:
                 raise KeyboardInterrupt
             if result.solution is None:
@@ -366,10 +322,8 @@ class DomainRelaxation:
             cls, index=index, mask=np.asarray(cls.mask & nodes), limit=np.where(nodes, cls.limit, 0)
         )
 
-    def _search(
-        self, model: cp_model.CpModel, deadline: Deadline, accept_any_after: Deadline = NEVER
-    ) -> tuple[cpsat.Result, cp_model.CpSolver]:
-        """Solve with restarts of doubling length; after `accept_any_after`, any solution ends them."""
+    def _search(self, model: cp_model.CpModel, deadline: Deadline) -> tuple[cpsat.Result, cp_model.CpSolver]:
+        """Solve with restarts of doubling length."""
         size = max(1.0, len(model.proto.variables) / _LARGE_MODEL)
         seconds, seed = size * _FIRST_RESTART_SECONDS, self.options.seed
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
@@ -381,7 +335,7 @@ class DomainRelaxation:
                 return result, solver
             if best is None or _placed_pods(result, solver) > _placed_pods(*best):
                 best = result, solver
-            if deadline.expired or (best[0].has_solution and accept_any_after.expired):
+            if deadline.expired:
                 return best
             seconds *= 2
             seed = (seed + 1) % 2**31
@@ -400,18 +354,6 @@ class DomainRelaxation:
             parameters.cp_model_probing_level = 0
             parameters.max_presolve_iterations = 1
         return solver
-
-
-def _ignore_progress(value: int | None, bound: int | None) -> None:
-    """Do nothing: the progress of one domain is of no interest."""
-
-
-def _set_hint(model: cp_model.CpModel, solver: cp_model.CpSolver) -> None:
-    """Let the next search of a model start from a solver's solution."""
-    values = cpsat.values(solver).tolist()
-    model.clear_hints()  # type: ignore[no-untyped-call]
-    model.proto.solution_hint.vars.extend(range(len(values)))
-    model.proto.solution_hint.values.extend(values)
 
 
 def _placed_pods(result: cpsat.Result, solver: cp_model.CpSolver) -> float:

@@ -169,7 +169,7 @@ class Neighbourhoods(ModelMethod):
 
     @cached_property
     def _search(self) -> LargeNeighbourhoodSearch:
-        return LargeNeighbourhoodSearch(self.state.model, self.state.options, self.state.params.lns)
+        return LargeNeighbourhoodSearch(self.state.model, self.state.options)
 
     def applies(self, tier: int) -> bool:
         """Whether a neighbourhood is less than the whole model, and the model is not too large."""

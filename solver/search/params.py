@@ -5,9 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from ..lns.params import DEFAULT as LNS
-from ..lns.params import LnsParams
-
 
 @dataclass(frozen=True, kw_only=True)
 class SearchParams:
@@ -19,7 +16,6 @@ class SearchParams:
     huge_model: int = 60_000
     # Beyond this, no model is built, because it would take gigabytes.
     max_model: int = 500_000
-    lns: LnsParams = LNS
 
 
 DEFAULT: Final = SearchParams()

@@ -1,7 +1,7 @@
 """The search methods that use the node relaxation, for `solve` and the planners.
 
-`ColumnGeneration` raises bounds, and `Dive` rounds the fractional solution. `IntegerProgram` and
-`RackNeighbourhoods` solve the *integer form*, the same program with integer variables. They reach the search
+`ColumnGeneration` raises bounds, and `Dive` rounds the fractional solution. `IntegerProgram`
+solves the *integer form*, the same program with integer variables. They reach the search
 through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
 
 As for every `Method`, `run` returns whether another turn on the tier may gain. The methods compute within
@@ -12,7 +12,6 @@ As for every `Method`, `run` returns whether another turn on the tier may gain. 
 from __future__ import annotations
 
 import math
-from abc import abstractmethod
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -25,13 +24,11 @@ from .scheduler import Method, search_lock_released
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
 
-    from ortools.sat.python import cp_model
-
     from ..arrays.model import Assignment
     from ..node_relaxation.relaxation import NodeRelaxation
     from .relaxed_problem import RelaxedProblem
 
-# Seconds of a first turn on the integer form. `IntegerProgram` gets more for each variable.
+# Seconds of a first turn on the integer form, and more for each variable.
 _INTEGER_BUDGET: Final = 1.0
 _BUDGET_PER_VARIABLE: Final = 5e-4
 # Variables up to which branching often closes a tier within its first turn.
@@ -70,14 +67,6 @@ class RelaxedMethod(Method):
         """Record a bound, unless another thread has changed the costs above that it was computed for."""
         if self._problem.costs(tier)[:-1] == tuple(given):
             self._problem.add_bound(tier, bound, source)
-
-    def _solver(self, seconds: float) -> cp_model.CpSolver:
-        """Return a solver with one worker, and with no limit but `seconds`."""
-        options = replace(self.state.options, workers=1)
-        solver = new_solver(options, min(seconds, self.state.deadline.remaining))
-        # `new_solver` sets this second limit for one worker.
-        solver.parameters.max_deterministic_time = math.inf
-        return solver
 
 
 class ColumnGeneration(RelaxedMethod):
@@ -127,12 +116,10 @@ class ColumnGeneration(RelaxedMethod):
         return can_improve and bound < cost
 
 
-class _PlanMethod(RelaxedMethod):
-    """Derives solutions from the relaxation, one after another."""
+class Dive(RelaxedMethod):
+    """Round the relaxation's solution, a few nodes at a time. A dive cannot be resumed, so it may overrun."""
 
-    @abstractmethod
-    def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
-        """Return a solution that may beat the best plan."""
+    name = "dive"
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
@@ -140,7 +127,7 @@ class _PlanMethod(RelaxedMethod):
         costs_above = state.costs[:tier]
         lowest_cost = state.costs[tier]
         while not state.deadline.expired:
-            self._adopt(tier, self._solution(tier, deadline))
+            self._adopt(tier, self._solution(tier))
             costs = state.refresh_costs()  # a solution that the filters reject is no gain
             has_gained = costs[tier] < lowest_cost
             if costs[:tier] != costs_above or (not has_gained and deadline.expired):
@@ -150,12 +137,6 @@ class _PlanMethod(RelaxedMethod):
                 break
             lowest_cost = min(lowest_cost, costs[tier])
         return True
-
-
-class Dive(_PlanMethod):
-    """Round the relaxation's solution, a few nodes at a time. A dive cannot be resumed, so it may overrun."""
-
-    name = "dive"
 
     def applies(self, tier: int) -> bool:
         """Whether the relaxation has a solution for the tier."""
@@ -167,7 +148,7 @@ class Dive(_PlanMethod):
         """Return a new key: each dive has its own copy of the master."""
         return object()
 
-    def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
+    def _solution(self, tier: int) -> Assignment | None:
         *given, cost = self._problem.costs(tier)
         plan = self._problem.assignment(tier)
         relaxation = self._relaxation(tier)
@@ -176,19 +157,7 @@ class Dive(_PlanMethod):
             return relaxation.dive(given, cost, plan, deadline)
 
 
-class _IntegerMethod(RelaxedMethod):
-    """A method that runs CP-SAT on the integer form."""
-
-    def applies(self, tier: int) -> bool:
-        """Whether the tier has an integer form."""
-        return self._problem.has_integer_form(tier)
-
-    def first_budget(self, tier: int) -> float:
-        """Return the time for a few calls of CP-SAT."""
-        return _INTEGER_BUDGET
-
-
-class IntegerProgram(_IntegerMethod):
+class IntegerProgram(RelaxedMethod):
     """Branch and cut on the whole integer form. It matters most if pods come in gangs."""
 
     name = "integer program"
@@ -197,44 +166,36 @@ class IntegerProgram(_IntegerMethod):
         super().__init__(problem, share)
         self._searched_tiers: set[int] = set()
 
+    def applies(self, tier: int) -> bool:
+        """Whether the relaxation has worked on the tier, and its integer form is small."""
+        relaxation = self._problem.relaxation(tier)
+        return relaxation is not None and relaxation.can_branch(self._problem.costs(tier)[:-1])
+
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to run on the first open tier, gangs need domains, and the form is small."""
         if tier in self._searched_tiers or any(self.state.gaps()[:tier]):
             return False
-        integer = self._relaxation(tier).integer
-        return bool(integer.gang_domains) and integer.size <= _SMALL_FORM
+        relaxation = self._relaxation(tier)
+        has_domains = any(rows.kind == "quorum" for rows in relaxation.program.row_labels)
+        return has_domains and relaxation.integer_size <= _SMALL_FORM
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""
-        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._relaxation(tier).integer.size
+        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._relaxation(tier).integer_size
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
         *given, cost = self._problem.costs(tier)
         plan = self._problem.assignment(tier)
-        integer = self._relaxation(tier).integer
-        solver = self._solver(deadline.remaining)
+        relaxation = self._relaxation(tier)
+        solver = new_solver(
+            replace(self.state.options, workers=1), min(deadline, self.state.deadline).remaining
+        )
+        solver.parameters.max_deterministic_time = math.inf  # `new_solver` sets this limit for one worker
         self._searched_tiers.add(tier)
         with search_lock_released():
-            bound, solution, complete = integer.solve_whole(given, cost, plan, solver)
+            bound, solution, complete = relaxation.branch(given, cost, plan, solver)
         if bound is not None:
             self._add_bound(tier, given, bound, Source.INTEGER_FORM)
         self._adopt(tier, solution)
         return not complete
-
-
-class RackNeighbourhoods(_IntegerMethod, _PlanMethod):
-    """Solve a few racks at a time."""
-
-    name = "rack neighbourhoods"
-
-    def applies(self, tier: int) -> bool:
-        """Whether gangs also have a domain to choose."""
-        return super().applies(tier) and bool(self._relaxation(tier).integer.gang_domains)
-
-    def _solution(self, tier: int, deadline: Deadline) -> Assignment | None:
-        *given, cost = self._problem.costs(tier)
-        plan = self._problem.assignment(tier)
-        integer = self._relaxation(tier).integer
-        with search_lock_released():
-            return integer.search_racks(given, cost, plan, self._solver, deadline)

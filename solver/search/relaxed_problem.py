@@ -27,11 +27,6 @@ class RelaxedProblem(ABC):
     def __init__(self, state: SearchState) -> None:
         self.state = state
 
-    def has_integer_form(self, tier: int) -> bool:
-        """Whether the relaxation has worked on a tier, and its integer form is small."""
-        relaxation = self.relaxation(tier)
-        return relaxation is not None and relaxation.can_branch(self.costs(tier)[:-1])
-
     @abstractmethod
     def has_model_for(self, tier: int) -> bool:
         """Whether a model is valid for a tier, and small enough to be worth solving."""

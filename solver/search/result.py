@@ -1,4 +1,4 @@
-"""The result of a round or part that there was no time to search."""
+"""The result of the search of a round or of one of its parts, also if there was no time for it."""
 
 from __future__ import annotations
 
@@ -12,14 +12,17 @@ from ..deadline import Deadline, monotonic
 from ..plans.nominations import derive_nominations
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
-from ..plans.trivial_bounds import trivial_bound
+from ..plans.trivial_bounds import counted_bounds
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...encoders.problem import Problem
     from ...framework.index.cluster import Cluster
+    from ...models.plan import MethodStats
     from ...models.progress import ProgressListener
+    from ...models.search_point import SearchPoint
+    from ..plans.bound import Bound
     from ..plans.objective import ObjectiveVector
 
 # Time for building the classes after the deadline: a share of the time so far, and at least some seconds.
@@ -28,21 +31,33 @@ _MIN_GRACE: Final = 0.25
 
 
 @dataclass(frozen=True)
-class Unsearched:
-    """Greedy's plan, or the plan that does nothing, and bounds that hold for every plan."""
+class RoundResult:
+    """The best plan, each tier's bound, and the search history.
+
+    Each of `bounds` may assume the plan's values above it, whereas `trivial_bounds` hold for every plan.
+    """
 
     best: Outcome
     valuation: ObjectiveVector
-    bounds: Mapping[str, int]
+    bounds: Mapping[str, Bound]
+    trivial_bounds: Mapping[str, int]
+    interrupted: bool
+    variables: int = 0
+    constraints: int = 0
+    points: tuple[SearchPoint, ...] = ()
+    methods: tuple[MethodStats, ...] = ()
 
 
-def result_without_search(cluster: Cluster, greedy: Outcome, prefer: str) -> Unsearched:
+def result_without_search(
+    cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool = False
+) -> RoundResult:
     """Return trivial bounds, with greedy's outcome if it is admissible."""
     best = Outcome()
     if greedy.admissible:
         best = derive_nominations(cluster, State.initial(cluster), greedy.moves, greedy.allocations)
     valuation = evaluate_outcome(cluster, best, prefer)
-    return Unsearched(best, valuation, {t.name: trivial_bound(cluster, t.name) for t in valuation.tiers})
+    bounds = counted_bounds(cluster, valuation.by_name())
+    return RoundResult(best, valuation, bounds, {name: b.value for name, b in bounds.items()}, interrupted)
 
 
 def build_with_grace(

@@ -26,6 +26,7 @@ from .construction import Construction, repair
 from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains
 from .params import SearchParams, default_params
+from .result import RoundResult
 from .scheduler import Method, schedule
 from .state import SearchState
 
@@ -33,7 +34,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ...encoders.problem import Problem
-    from ...models.search_point import SearchPoint
     from ..options import ProgressCallback, SolveOptions
     from ..plans.objective import ObjectiveVector
     from ..plans.outcome import Outcome
@@ -98,23 +98,9 @@ class RoundSearch:
         return {name: self.state.bound(name) for name in self.state.names}
 
     @property
-    def size(self) -> tuple[int, int]:
-        """Variables and constraints of the CP-SAT model; zero if it was not needed."""
-        return self.state.size
-
-    @property
-    def points(self) -> tuple[SearchPoint, ...]:
-        """The history of values and bounds, starting with the candidates, in seconds since `start`."""
-        return self._record.points()
-
-    @property
     def interrupted(self) -> bool:
         """Whether Ctrl-C ended the search."""
         return self.state.interrupted
-
-    def trivial_bounds(self) -> dict[str, int]:
-        """Return each tier's unconditional bound."""
-        return {name: self.state.bound(name, ()) for name in self.state.names}
 
     def methods(self) -> list[Method]:
         """Return the methods, in the order in which urgent ones get their turns."""
@@ -138,7 +124,7 @@ class RoundSearch:
             LinearRelaxation(state, arrays.is_searching_tier),
         ]
 
-    def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> None:
+    def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> RoundResult:
         """Improve on the candidates until every tier is proven or time is out.
 
         The `candidates` are the starting plans, such as greedy's. An inadmissible one is repaired if
@@ -167,6 +153,17 @@ class RoundSearch:
             for outcome in waiting:  # however early the interrupt, the plan is no worse than they are
                 self._consider(outcome)
         self._finish()
+        trivial_bounds = {name: state.bound(name, ()) for name in state.names}
+        return RoundResult(
+            self.best,
+            self.valuation,
+            state.incumbent.bounds(),
+            trivial_bounds,
+            state.interrupted,
+            *state.size,
+            self._record.points(),
+            state.statistics(),
+        )
 
     def _between_turns(self) -> None:
         """Take in greedy's outcome if it has arrived, and check new bounds."""

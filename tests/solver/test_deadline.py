@@ -13,8 +13,9 @@ from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.api import SolveOptions, solve, solve_both, solve_greedy_round, solve_round
 from kubestow.solver.deadline import NEVER, Deadline, OutOfTime, monotonic, use_clock
-from kubestow.solver.decomposition import part_search, search, unsearched
+from kubestow.solver.decomposition import part_search, search
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.search import result as search_result
 from kubestow.solver.search.exact import LinearRelaxation
 
 OPTIONS = SolveOptions(workers=1, time_limit=20)
@@ -109,7 +110,7 @@ def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, n_
     greedy = replace(greedy_outcome(index)[0], admissible=admissible)
     options = replace(OPTIONS, time_limit=1000.0)
     now, after_limit = [0.0], 1001.0
-    build_problem = unsearched.build_problem
+    build_problem = search_result.build_problem
 
     def build_problem_and_use_up_time(*arguments):
         problem = build_problem(*arguments)
@@ -119,7 +120,7 @@ def test_round_without_time_has_plan_and_class_bound(monkeypatch, admissible, n_
     if time_ends == "before the search":
         now[0] = after_limit
     else:
-        monkeypatch.setattr(unsearched, "build_problem", build_problem_and_use_up_time)
+        monkeypatch.setattr(search_result, "build_problem", build_problem_and_use_up_time)
     with use_clock(lambda: now[0]):
         result = search.search_round(index, greedy, options, progress=None, start=0.0, min_weight=0)
     assert len(result.best.placed) == len(greedy.placed) == GREEDY_PLACES * n_pools
@@ -135,10 +136,10 @@ def test_component_without_time_has_plan_and_class_bound(monkeypatch):
     task = part_search.PartTask(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
     monkeypatch.setattr(part_search, "MIN_SECONDS", 1e-9)
     shared = part_search.SharedRound(index.snapshot, OPTIONS, [index])
-    result = part_search.search_part(shared, task, lambda _: None)
-    assert result.values[tiers.scheduled(0)] == GREEDY_PLACES
+    result = part_search.search_part(shared, task, lambda _: None).result
+    assert result.valuation.by_name()[tiers.scheduled(0)] == GREEDY_PLACES
     # A part's `trivial_bounds` are those known before its search, which include the classes' bounds.
-    assert result.bounds[tiers.scheduled(0)] == result.trivial_bounds[tiers.scheduled(0)] == CLASS_BOUND
+    assert result.bounds[tiers.scheduled(0)].value == result.trivial_bounds[tiers.scheduled(0)] == CLASS_BOUND
 
 
 def test_timeout_while_finding_classes_gives_trivial_bounds():
@@ -170,7 +171,9 @@ def test_finding_classes_has_proportional_grace_period(spent, grace):
             now[0] = spent + seconds
 
         now[0] = spent
-        return unsearched.build_with_grace(index, start=0.0, deadline=Deadline(0.0), listener=advance_clock)
+        return search_result.build_with_grace(
+            index, start=0.0, deadline=Deadline(0.0), listener=advance_clock
+        )
 
     with use_clock(lambda: now[0]):
         assert len(find_classes_in(0.9 * grace).classes) == 2

@@ -10,7 +10,7 @@ from kubestow.models.plan import Plan, Tier
 from kubestow.models.search_point import SearchPoint
 from kubestow.solver.api import solve
 from kubestow.solver.deadline import monotonic
-from kubestow.solver.decomposition.records import PartRecord, added_up
+from kubestow.solver.decomposition.records import PartTiers, added_up
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import TierValue
@@ -97,10 +97,11 @@ def test_component_histories_add_up_with_conditional_bounds():
     first = [point(1, 3, 5), point(1, 7, 2, "cost"), point(2, 5, 5)]
     second = [point(3, 4, 4), point(3, 6, 1, "cost")]
     parts = [
-        PartRecord(first, initial_values={"t": 1, "cost": 0}, trivial_bounds={"t": 6, "cost": 0}),
-        PartRecord(second, initial_values={"t": 2, "cost": 0}, trivial_bounds={"t": 9, "cost": 0}),
+        PartTiers({"t": value, "cost": 0}, {"t": bound, "cost": 0}, {"t": bound, "cost": 0})
+        for value, bound in ((1, 6), (2, 9))
     ]
-    assert added_up(base, parts) == [
+    points = [(each.seconds, k, each) for k, history in enumerate((first, second)) for each in history]
+    assert list(added_up(base, parts, points)) == [
         # Each component includes the base value 1: the value is 3 + 2 - 1, the bound 5 + 9 - 1.
         *(point(1, 4, 13), point(1, 7, 0, "cost")),
         point(2, 6, 13),

@@ -60,7 +60,7 @@ def test_rows_include_constraints_added_later():
     model = RoundModel(build_problem(build_cluster(snapshot)), SolveOptions(workers=1))
     before = len(model.rows.row_lower)
     name = next(iter(model.goals))
-    model.fix(name, 2)
+    model.require_at_least_as_good({name: 2})
     assert len(model.rows.row_lower) == before + 1
     assert model.rows.row_lower[-1] == 2
     assert model.rows.row_upper[-1] == HIGHEST

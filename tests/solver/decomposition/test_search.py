@@ -1,7 +1,6 @@
 """Solving components separately gives the same tier values as solving the whole round."""
 
 from dataclasses import replace
-from types import SimpleNamespace
 
 import pytest
 from support.assertions.plans import OPTIONS, check_bounds_agree, check_same, failure_report
@@ -21,8 +20,10 @@ from support.sweeps import few_or_all
 
 from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import monotonic
-from kubestow.solver.decomposition.search import MIN_PART_WEIGHT, bounds_of_parts, search_round
+from kubestow.solver.decomposition.records import PartTiers, totals
+from kubestow.solver.decomposition.search import MIN_PART_WEIGHT, search_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.plans.objective import TierValue
 from kubestow.solver.plans.replay import replay
 
 
@@ -229,12 +230,12 @@ def test_small_rounds_are_searched_as_a_whole():
     [
         pytest.param(
             (1, 1, 1),
-            {"a": [1, 1], "b": [5, 0], "c": [0, 0]},
+            [1 + 1, 5 + 0, 0 + 0],
             id="the closed part misses its trivial bound in b, so the open part has 0 in c",
         ),
         pytest.param(
             (0, 0, 0),
-            {"a": [1, 0], "b": [5, 0], "c": [7, 0]},
+            [1 + 0, 5 + 0, 7 + 0],
             id="the closed part attains its trivial bounds, so the open part keeps all its bounds",
         ),
     ],
@@ -248,11 +249,12 @@ def test_bound_of_lower_tier_accounts_for_open_components(closed_costs, expected
 
     def part(values, bounds):
         values, bounds, zeros = (dict(zip("abc", each, strict=True)) for each in (values, bounds, (0, 0, 0)))
-        return SimpleNamespace(values=values, bounds=bounds, trivial_bounds=zeros)
+        return PartTiers(values, bounds, zeros)
 
     open_part = part(values=(2, 6, 8), bounds=(1, 5, 7))
     closed_part = part(values=closed_costs, bounds=closed_costs)
-    assert dict(zip("abc", bounds_of_parts("abc", [open_part, closed_part]), strict=True)) == expected
+    base = [TierValue(name, "min", 0) for name in "abc"]
+    assert [bound for *_, bound in totals(base, [open_part, closed_part])] == expected
 
 
 def test_queried_pods_with_separate_nodes_stay_in_one_component():

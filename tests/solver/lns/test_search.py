@@ -17,7 +17,7 @@ from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import tiers
 from kubestow.solver.deadline import Deadline
-from kubestow.solver.lns.params import DEFAULT, LnsParams
+from kubestow.solver.lns import neighbourhoods, search
 from kubestow.solver.lns.search import LargeNeighbourhoodSearch
 from kubestow.solver.model.round_model import RoundModel
 from kubestow.solver.model.submodel import Submodels
@@ -33,13 +33,13 @@ ROUNDS = {
 }
 
 
-def search_of(documents, workers=1, params=DEFAULT):
+def search_of(documents, workers=1):
     problem = build_problem(build_cluster(snapshot_of(documents)))
     model = RoundModel(problem, SolveOptions(workers=workers))
     return (
         problem,
         model,
-        LargeNeighbourhoodSearch(model, model.options, params),
+        LargeNeighbourhoodSearch(model, model.options),
     )
 
 
@@ -94,9 +94,10 @@ def test_start_solution_matches_outcome(make):
     assert len(assignment.placed) == len(outcome.placed)
 
 
-def test_search_improves_on_start():
-    no_step_times_out = LnsParams(step_seconds=10.0, max_step_seconds=10.0, max_size=4)
-    problem, _, lns = search_of(ROUNDS["resource requests only"](), params=no_step_times_out)
+def test_search_improves_on_start(monkeypatch):
+    monkeypatch.setattr(neighbourhoods, "_MIN_SECONDS", 10.0)  # no step times out
+    monkeypatch.setattr(neighbourhoods, "_MAX_SIZE", 4)
+    problem, _, lns = search_of(ROUNDS["resource requests only"]())
     name = tiers.scheduled(problem.levels[-1])
     outcome = start_from_greedy(problem, lns, [name])
     improved = list(steps(lns, 60))
@@ -126,7 +127,7 @@ def test_freeing_node_frees_its_dependent_variables():
     # `y` counts the pods of a class on a node, and `lowest` is the minimum of a spread constraint.
     assert {"y", "evicted", "preemptor", "violating", "lowest"} <= names
     decision_variables = set(lns.variable_index.decision_variables.tolist())
-    assert free & decision_variables == set(lns.variable_index.variables_on(nodes).tolist())
+    assert free & decision_variables == set(lns.variable_index.variables_on(nodes)[0].tolist())
 
 
 def test_freeing_node_frees_victims_of_same_group():
@@ -151,11 +152,12 @@ def test_freeing_node_frees_victims_of_same_group():
     assert sum(lns.solution.evictions.values()) == 2
 
 
-def test_oversized_closure_frees_only_node_variables():
-    problem, _, lns = search_of(ROUNDS["gangs in racks with devices"](), params=LnsParams(max_free=0))
+def test_oversized_closure_frees_only_node_variables(monkeypatch):
+    monkeypatch.setattr(search, "_MAX_FREE", 0)
+    problem, _, lns = search_of(ROUNDS["gangs in racks with devices"]())
     start_from_greedy(problem, lns, [tiers.scheduled(problem.levels[-1])])
     nodes = lns.variable_index.nodes[:1]
-    assert lns.variables_to_free(nodes).tolist() == lns.variable_index.variables_on(nodes).tolist()
+    assert lns.variables_to_free(nodes).tolist() == lns.variable_index.variables_on(nodes)[0].tolist()
 
 
 def test_search_ends_if_nothing_can_change():

@@ -54,17 +54,9 @@ def racks_of_gangs(model, assignment):
 
 def test_branching_proves_what_the_master_cannot(started):
     model, empty, relaxation = started
-    bound, hint, complete = relaxation.integer.solve_whole(
-        FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for(seconds=5)
-    )
+    bound, hint, complete = relaxation.branch(FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for(seconds=5))
     assert relaxation.bound(FIRST_TIER) == 0  # the master may put half a gang in each rack
     assert (bound, complete) == (2, True)
-    assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
-
-
-def test_rack_neighbourhoods_place_whole_gangs(started):
-    model, empty, relaxation = started
-    hint = relaxation.integer.search_racks(FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for, Deadline.after(5))
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
 
 
@@ -79,7 +71,7 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(zone_cpu
     model = model_of(snapshot)
     relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
     empty = assignment_of(model, Outcome())
-    bound, _, complete = relaxation.integer.solve_whole(FIRST_TIER, n_pods, empty, solver_for(seconds=5))
+    bound, _, complete = relaxation.branch(FIRST_TIER, n_pods, empty, solver_for(seconds=5))
     # No zone can exceed the smallest by more than the skew.
     placeable = sum(min(cpu, min(zone_cpus) + max_skew) for cpu in zone_cpus)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)

@@ -249,11 +249,11 @@ TWO_COMPONENTS = side_by_side(CROWDED, ROOMY, name="beside")
 def test_wrong_component_bound_raises(conditional, monkeypatch):
     def wrong(*arguments):
         answer = search_part(*arguments)
-        if conditional:
-            return replace(answer, bounds={**answer.bounds, SCHEDULED: answer.values[SCHEDULED] - 1})
-        # The first tier is open, so only trivial bounds of the second tier add up.
-        bounds = {**answer.bounds, SCHEDULED: answer.values[SCHEDULED] + 1}
-        return replace(answer, bounds=bounds, trivial_bounds=dict.fromkeys(answer.trivial_bounds, 1))
+        result, value = answer.result, answer.result.valuation.by_name()[SCHEDULED]
+        bound = replace(result.bounds[SCHEDULED], value=value - 1 if conditional else value + 1)
+        if not conditional:  # the first tier is open, so only trivial bounds of the second tier add up
+            result = replace(result, trivial_bounds=dict.fromkeys(result.trivial_bounds, 1))
+        return answer._replace(result=replace(result, bounds={**result.bounds, SCHEDULED: bound}))
 
     monkeypatch.setattr(decomposition, "search_part", wrong)
     with pytest.raises(BoundContradiction, match="the plan attains"):
