@@ -6,7 +6,7 @@ An undecided one that closes a tier gets a `second_opinion`.
 
 from __future__ import annotations
 
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -21,6 +21,7 @@ from ..plans.bound import Bound, Source
 from ..proofs.prover import Prover, costs_in
 from ..work import refunded
 from .array_search import new_relaxation
+from .scheduler import search_lock_released
 from .second_opinion import challenge
 
 if TYPE_CHECKING:
@@ -43,8 +44,8 @@ _VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
 # The seconds per pod to build the verifier's rows, which cannot be interrupted.
 _SECONDS_PER_POD: Final = 3e-5
-# These bounds come from the model that would give the second opinion, or have had one.
-_UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT, Source.WARM_START})
+# These bounds come from the model that would give the second opinion.
+_UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT})
 
 
 class Audit:
@@ -94,9 +95,8 @@ class Audit:
             is_affordable = is_final or self.seconds > self._reserved_seconds
             if is_affordable and costs not in self._verified and self.relaxation is not None:
                 self._verified.add(costs)
-                self._verify(
-                    state.incumbent, name, costs[:-1], _VERIFYING_SHARE if is_final else _PROVISIONAL_SHARE
-                )
+                share = _VERIFYING_SHARE if is_final else _PROVISIONAL_SHARE
+                self._verify(state.incumbent, name, costs[:-1], share, during_search=not is_last)
             if is_final and _is_in_doubt(state, tier):
                 self._challenged.add(costs)
                 best = state.incumbent.best
@@ -132,13 +132,22 @@ class Audit:
             for name, given in uncertified(proven=False):
                 self._verify(incumbent, name, given, share)
 
-    def _verify(self, incumbent: Incumbent, name: str, given: tuple[int, ...], share: float) -> None:
+    def _verify(
+        self,
+        incumbent: Incumbent,
+        name: str,
+        given: tuple[int, ...],
+        share: float,
+        *,
+        during_search: bool = False,
+    ) -> None:
         """Attach a certificate to a tier's bound, withdraw the bound, or leave it undecided."""
         bound, tier, above = _claim(incumbent, name, given)
         if not (self.has_time and certifiable(self._cluster, tier)):
             return
         with self.spending(share) as deadline:
-            verdict = self._prover.judge(tier, above, self.relaxation, deadline)
+            with search_lock_released() if during_search else nullcontext():
+                verdict = self._prover.judge(tier, above, self.relaxation, deadline)
             if verdict.certificate is not None:
                 incumbent.add_bound(replace(bound, given=given, certificate=verdict.certificate))
             elif verdict.is_rejected:

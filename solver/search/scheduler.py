@@ -108,7 +108,7 @@ class _Bid(NamedTuple):
     seconds: float
 
 
-_current: ContextVar[tuple[_Scheduler, _Turn] | None] = ContextVar("turn", default=None)
+_current: ContextVar[tuple[_Scheduler, _Turn | None] | None] = ContextVar("turn", default=None)
 
 
 def schedule(
@@ -129,8 +129,11 @@ def search_lock_released(*, needs_costs_above: bool = True) -> Iterator[None]:
     `needs_costs_above`, a cost above it has changed. The best plan may be another one after the block.
     """
     scheduler, turn = _current.get() or (None, None)
-    if scheduler is None or turn is None or scheduler.threads == 1:
+    if scheduler is None or scheduler.threads == 1:
         yield
+    elif turn is None:  # between two turns
+        with scheduler.unlocked():
+            yield
     else:
         with scheduler.released(turn, needs_costs_above=needs_costs_above):
             yield
@@ -160,9 +163,11 @@ class _Scheduler:
         self._stopping = False
 
     def run(self) -> None:
+        token = _current.set((self, None))
         try:
             self._take_turns(is_main=True)
         finally:
+            _current.reset(token)
             self._stopping = True
             for helper in self._helpers:
                 helper.join()
@@ -290,15 +295,20 @@ class _Scheduler:
             helper.start()
             self._helpers.append(helper)
         turn.was_unlocked = True
+        with self.unlocked(), expiring_when(is_obsolete):
+            yield
+            start = monotonic()
+        turn.waited += monotonic() - start
+
+    @contextmanager
+    def unlocked(self) -> Iterator[None]:
+        """Let other threads take the lock during a block."""
         self._lock.notify_all()
         self._lock.release()
         try:
-            with expiring_when(is_obsolete):
-                yield
+            yield
         finally:
-            start = monotonic()
             self._lock.acquire()
-            turn.waited += monotonic() - start
 
     def _help(self) -> None:
         try:
