@@ -436,7 +436,6 @@ RENAMED: Final[dict[str, str]] = {
     "solver.search.construction:repaired": "repair",
     "solver.search.construction:small_first": "smallest_first",
     "solver.search.construction:standing": "admissible_part",
-    "solver.warm:Warmth": "WarmStart",
     "solver.decomposition.base:Watch": "PartListener",
     "solver.provision.climb:climb": "solve_lexicographic",
     "solver.provision.climb:Climbed": "LexicographicResult",

@@ -36,7 +36,7 @@ from .plans.outcome import Outcome, SolvedRound
 from .plans.replay import ReplayFailure, replay, replay_moves
 from .record import progress_of
 from .timetable import Timetable
-from .warm import COLD, WarmStart
+from .warm import start_from
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -373,7 +373,7 @@ class RoundRun:
                         progress,
                         self._time.start,
                         listener=self._listener,
-                        warm_start=self._warm_start(),
+                        warm_start=start_from(self._after, cluster) if self._after else None,
                         baseline=self._late_baseline,
                         audit=self._audit,
                     )
@@ -390,10 +390,6 @@ class RoundRun:
 
     def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
         return self._time.end_of_search(self._audit.seconds, value)
-
-    def _warm_start(self) -> WarmStart:
-        """Return the warm start from the previous round."""
-        return COLD if self._after is None else WarmStart.of(self._after, self._cluster)
 
     def _greedy_seconds(self) -> float:
         return self._time.elapsed if self._awaits_greedy else self.greedy_run.seconds

@@ -52,7 +52,7 @@ def faults_of(snapshot: Snapshot, planted: Outcome, work_limit: float) -> Iterat
     cluster = build_cluster(snapshot)
     problem, costs = build_problem(cluster), evaluate_outcome(cluster, solved.outcome).costs
     bounds = [
-        Bound(t.name, t.bound or 0, Source.WARM_START, costs[:k]) for k, t in enumerate(solved.plan.tiers)
+        Bound(t.name, t.bound or 0, Source.COMPONENTS, costs[:k]) for k, t in enumerate(solved.plan.tiers)
     ]
     plans = [planted, solved.outcome] if solved.outcome.admissible else [planted]
 
@@ -71,7 +71,8 @@ def faults_of(snapshot: Snapshot, planted: Outcome, work_limit: float) -> Iterat
         for bound in bounds:
             cost = costs[search.state.names.index(bound.tier)]
             if bound.covers(costs) and cost < incumbent.cost_of_value(bound.tier, bound.value):
-                yield Fault(f"{bound.tier}: a plan beats the bound {bound.value} from {bound.source}")
+                source = "the answer" if bound.source is Source.COMPONENTS else bound.source
+                yield Fault(f"{bound.tier}: a plan beats the bound {bound.value} from {source}")
     yield from faults_of_relaxation(problem, min(plans, key=costs_of))
 
 

@@ -13,10 +13,10 @@ from itertools import chain
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
-from ortools.sat.python import cp_model
 
 from ...encoders.linear import HIGHEST, LOWEST
 from ...models.progress import ProgressListener, ignore_progress
+from ..kernel.tables import concatenated_ranges
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -146,8 +146,7 @@ def row_entry_positions(start: Ints, picked: Ints) -> tuple[Ints, Ints]:
     Returns the position of each entry, and the index in `picked` of its row.
     """
     lengths = start[picked + 1] - start[picked]
-    owner = np.repeat(np.arange(len(picked)), lengths)
-    return np.arange(len(owner)) + (start[picked] - np.cumsum(lengths) + lengths)[owner], owner
+    return concatenated_ranges(start[picked], lengths), np.repeat(np.arange(len(picked)), lengths)
 
 
 # Constraints read between progress reports.

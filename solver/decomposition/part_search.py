@@ -12,7 +12,6 @@ from ..plans.replay import inadmissible, replay_moves
 from ..search.audit import Audit
 from ..search.result import RoundResult, build_with_grace, result_without_search
 from ..search.tier_search import RoundSearch
-from ..warm import COLD, WarmStart
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -34,7 +33,7 @@ class PartTask:
     candidate: Outcome
     seconds: float
     workers: int
-    warm_start: WarmStart = COLD
+    warm_start: Outcome | None = None
 
 
 class PartResult(NamedTuple):

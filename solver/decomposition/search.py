@@ -25,13 +25,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from math import sqrt
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError
-from ...models.plan import MethodStats
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.tiers import FALLBACK
 from .. import failures
@@ -47,8 +46,8 @@ from ..search.array_search import bound_open_tiers, new_relaxation
 from ..search.audit import Audit
 from ..search.incumbent import Incumbent
 from ..search.result import RoundResult, build_with_grace, result_without_search
+from ..search.state import Tally, statistics_of
 from ..search.tier_search import RoundSearch
-from ..warm import COLD, WarmStart
 from .components import Part, find_parts, merged
 from .outcomes import restrict, unite
 from .part_search import PartTask, search_part, with_admissibility_in_part
@@ -80,14 +79,14 @@ def search_round(
     *,
     min_weight: int | None = None,
     listener: ProgressListener = ignore_progress,
-    warm_start: WarmStart = COLD,
+    warm_start: Outcome | None = None,
     baseline: LateBaseline | None = None,
     audit: Audit | None = None,
 ) -> RoundResult:
     """Search a round, split into parts if several reach the weight `min_weight` (default `MIN_PART_WEIGHT`).
 
     `greedy` is the starting plan, and is repaired if it is inadmissible. `start` is the round's start on the
-    monotonic clock. The bounds of `warm_start` apply only if the round is not split. It is not split if the
+    monotonic clock. `warm_start` is the plan of a similar round. The round is not split if the
     `baseline` is still running. `audit` is the caller's, if that checks the answer.
     """
     deadline = Deadline(start + options.time_limit)
@@ -111,6 +110,7 @@ def search_round(
             problem, options, progress, start, listener=listener, baseline=baseline, audit=audit
         )
         return search.run([greedy], warm_start)
+    audit = audit or Audit(cluster, options)
     return _PartSearches(problem, greedy, options, progress, start, warm_start, audit).search(parts)
 
 
@@ -122,46 +122,23 @@ def _leaves_nothing_to_gain(problem: Problem, outcome: Outcome, prefer: str) -> 
     return not evaluate_outcome(problem.cluster, outcome, prefer).by_name()[FALLBACK]
 
 
-def _total_statistics(results: Sequence[RoundResult]) -> tuple[MethodStats, ...]:
-    by_name: dict[str, list[MethodStats]] = {}
-    for method in (method for result in results for method in result.methods):
-        by_name.setdefault(method.name, []).append(method)
-    return tuple(
-        MethodStats(
-            name=name,
-            seconds=round(sum(each.seconds for each in parts), 3),
-            turns=sum(each.turns for each in parts),
-            plans=sum(each.plans for each in parts),
-            bounds=sum(each.bounds for each in parts),
-        )
-        for name, parts in by_name.items()
-    )
-
-
+@dataclass
 class _PartSearches:
     """The search of a round by parts."""
 
-    def __init__(
-        self,
-        problem: Problem,
-        greedy: Outcome,
-        options: SolveOptions,
-        progress: ProgressCallback | None,
-        start: float,
-        warm_start: WarmStart,
-        audit: Audit | None,
-    ) -> None:
-        self._audit = audit or Audit(problem.cluster, options)
-        self._problem = problem
-        self._cluster = cluster = problem.cluster
-        self._greedy = greedy
-        self._warm_start = warm_start
-        self._options = options
-        self._progress = progress
-        self._start = start
+    _problem: Problem
+    _greedy: Outcome
+    _options: SolveOptions
+    _progress: ProgressCallback | None
+    _start: float
+    _warm_start: Outcome | None
+    _audit: Audit
+
+    def __post_init__(self) -> None:
+        self._cluster, options = self._problem.cluster, self._options
         self._bounding_seconds = _BOUNDING_SHARE * options.time_limit
-        self._deadline = Deadline(start + options.time_limit).reserving(self._bounding_seconds)
-        self._empty_plan = evaluate_outcome(cluster, Outcome(), options.prefer)
+        self._deadline = Deadline(self._start + options.time_limit).reserving(self._bounding_seconds)
+        self._empty_plan = evaluate_outcome(self._cluster, Outcome(), options.prefer)
         self._start_times: dict[int, float] = {}
         self._reports: dict[tuple[str, str], dict[int, int]] = defaultdict(dict)  # by tier, field and part
 
@@ -220,12 +197,8 @@ class _PartSearches:
                 candidate=restrict(self._cluster, self._greedy, part),
                 seconds=seconds,
                 workers=max(1, workers // n_concurrent, workers_by_weight),
-                warm_start=self._warm_start_of(part),
+                warm_start=self._warm_start and restrict(self._cluster, self._warm_start, part),
             )
-
-    def _warm_start_of(self, part: Part) -> WarmStart:
-        start = self._warm_start.start
-        return COLD if start is None else WarmStart(start=restrict(self._cluster, start, part))
 
     def _unsearched(self, part: Part) -> RoundResult:
         """Return the result of a part without a search."""
@@ -271,6 +244,9 @@ class _PartSearches:
                 if relaxation := new_relaxation(self._problem, self._options.seed, deadline):
                     self._audit.relaxation = relaxation
                     bound_open_tiers(relaxation, incumbent, deadline)
+        tallies: dict[str, Tally] = defaultdict(Tally)
+        for method in (method for result in results for method in result.methods):
+            tallies[method.name].add(method)
         points = [
             (round(self._start_times[k] + point.seconds, 3), k, point)
             for k, result in enumerate(results)
@@ -285,7 +261,7 @@ class _PartSearches:
             constraints=sum(result.constraints for result in results),
             interrupted=interrupted,
             points=tuple(added_up(self._empty_plan.tiers, list(map(self._initial_tiers, results)), points)),
-            methods=_total_statistics(results),
+            methods=statistics_of(tallies),
         )
 
     def _initial_tiers(self, part: RoundResult) -> PartTiers:

@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from ..model.solution import Solution
     from ..plans.outcome import Outcome
-    from .sequencer import Sequencer
 
 
 class Completed(NamedTuple):
@@ -99,20 +98,6 @@ def apply_and_fill(
         extra.append(move)
     allocations = new_allocations(problem.state, state)
     return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
-
-
-def order_and_complete(
-    problem: Problem, sequencer: Sequencer, assignment: Assignment, deadline: Deadline
-) -> Completed:
-    """Order an assignment's steps, then bind every pending pod that still fits.
-
-    If no order is found in time, the admissible part of the partial order is used.
-    """
-    result = sequencer.order(assignment, deadline)
-    moves = result.moves
-    if moves is None:
-        moves = tuple(salvage(problem, result.partial, assignment.allocations))
-    return apply_and_fill(problem, moves, assignment.allocations)
 
 
 def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str, Allocation]) -> list[Move]:

@@ -11,7 +11,7 @@ from ..plans.nominations import derive_nominations
 from ..plans.replay import inadmissible
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
@@ -36,19 +36,25 @@ class Attempt(NamedTuple):
 
 
 def apply_with_retries(
-    cluster: Cluster, moves: Iterable[Move], chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
+    cluster: Cluster,
+    moves: Iterable[Move],
+    chosen: Mapping[str, Allocation] = NO_ALLOCATIONS,
+    must_wait: Callable[[State, Move], bool] = lambda *_: False,
 ) -> Attempt:
     """Apply steps through the filters, retrying rejected bindings until no more of them pass.
 
-    `chosen` has the devices of some claims; the allocator chooses those of the others.
+    `chosen` has the devices of some claims; the allocator chooses those of the others. A step is also
+    deferred while it `must_wait`.
     """
     state = State.initial(cluster)
     applied: list[Move] = []
     waiting = list(moves)
     while True:
-        rejected: list[Bind] = []
+        rejected: list[Move] = []
         for move in waiting:
-            if isinstance(move, Deallocate):
+            if must_wait(state, move):
+                rejected.append(move)
+            elif isinstance(move, Deallocate):
                 applied += deallocate(cluster, state, [move.claim])
             elif isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
                 rejected.append(move)
@@ -57,5 +63,5 @@ def apply_with_retries(
                 applied.append(move)
         no_progress = len(rejected) == len(waiting)
         if not rejected or no_progress:
-            return Attempt(applied, state, rejected)
+            return Attempt(applied, state, [move for move in rejected if isinstance(move, Bind)])
         waiting = list(rejected)

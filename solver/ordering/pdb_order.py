@@ -9,15 +9,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import numpy as np
+
 from ...framework.dra.index import claim_keys
 from ...framework.rules.budgets import charged_budgets
 from ...framework.rules.composites import gang_of
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ...framework.state.state import State
-from ..plans.apply import apply_moves, fits
 from ..plans.nominations import derive_nominations
 from ..plans.objective import evaluate_outcome
 from ..plans.replay import inadmissible, replay_moves
+from .deferring import apply_with_retries
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -72,41 +74,20 @@ def _violations_last(
 
     Steps that never become possible are omitted, so the caller rejects the order.
     """
-    state = State.initial(cluster)
-    prerequisites = _victims_before(cluster, outcome)
-    unmarked, running = set(compliant), set(outcome.victims)
-    applied: list[Move] = []
-    remaining = list(outcome.moves)
+    prerequisites, first = _victims_before(cluster, outcome), np.fromiter(compliant, np.int64)
 
-    def possible(move: Move) -> bool:
+    def must_wait(state: State, move: Move) -> bool:
         match move:
             case Mark(pod):
-                return pod not in violating or not unmarked
+                return pod in violating and not state.terminating[first[state.node_of[first] >= 0]].all()
             case Leave(pod):
-                return bool(state.terminating[pod])
+                return not state.terminating[pod]
             case Deallocate(claim):
-                claims, key = state.claims, claim_keys(cluster)[claim]
-                return claims is not None and key in claims.allocations and claims.is_idle(key)
-            case Bind(pod, node):
-                victims_have_left = running.isdisjoint(prerequisites.get(pod, ()))
-                return victims_have_left and fits(cluster, state, pod, node, outcome.allocations)
+                return state.claims is None or not state.claims.is_idle(claim_keys(cluster)[claim])
+            case Bind(pod):
+                return any(state.node_of[v] >= 0 for v in prerequisites.get(pod, ()))
 
-    while remaining:
-        deferred = []
-        for move in remaining:
-            if not possible(move):
-                deferred.append(move)
-                continue
-            apply_moves(cluster, state, [move], outcome.allocations)
-            applied.append(move)
-            if isinstance(move, Mark):
-                unmarked.discard(move.pod)
-            elif isinstance(move, Leave):
-                running.discard(move.pod)
-        if len(deferred) == len(remaining):
-            break
-        remaining = deferred
-    return applied
+    return apply_with_retries(cluster, outcome.moves, outcome.allocations, must_wait).moves
 
 
 def _victims_before(cluster: Cluster, outcome: Outcome) -> dict[int, set[int]]:

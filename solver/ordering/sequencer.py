@@ -14,13 +14,12 @@ from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...models.disjoint_sets import DisjointSets
 from ..model.solution import EMPTY, Component
 from .context import GangTracker, OrderContext
+from .deferring import apply_with_retries
 from .depth_first import DfsResult, Verdict
 from .dfs_order import DfsOrder
 from .greedy_order import GreedyOrder
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
-
     from ...encoders.problem import Problem
     from ...framework.state.moves import Move
     from ...framework.state.state import State
@@ -80,7 +79,7 @@ class Sequencer:
         already_bound = bound_nodes(moves)
         late = sorted((i for i in assignment.placed if i not in already_bound), key=self._late_rank)
         moves += [Bind(i, assignment.placed[i]) for i in late]
-        if self._passes(moves, assignment):
+        if apply_with_retries(self._problem.cluster, moves, assignment.allocations).moves == moves:
             return OrderResult(tuple(moves))
         return self._search_all_steps(assignment, partial, deadline)
 
@@ -132,18 +131,6 @@ class Sequencer:
             component.depends_on_devices and assignment.deallocated
         ):
             return result
-        return self._search_with_late_deallocations(moves, assignment, component, base, limit, deadline)
-
-    def _search_with_late_deallocations(
-        self,
-        moves: list[Move],
-        assignment: Assignment,
-        component: Component,
-        base: State,
-        limit: int,
-        deadline: Deadline,
-    ) -> DfsResult[Move]:
-        """Search as `_search` does, but let the search choose when to deallocate each claim."""
         # Rebuild `base` with the same evictions, and no deallocations. `moves` already has those evictions.
         still_allocated = replace(assignment, deallocated=())
         state, _ = self.context.start(still_allocated)
@@ -195,15 +182,6 @@ class Sequencer:
         return Component(
             frozenset(preemptors) - component.classes, frozenset(victims_on_targets) - component.victims
         )
-
-    def _passes(self, moves: Iterable[Move], assignment: Assignment) -> bool:
-        """Whether every binding passes the filters in this order."""
-        state = self._problem.state.copy()
-        for move in moves:
-            if isinstance(move, Bind) and not self.context.fits(state, move.pod, move.node, assignment):
-                return False
-            self.context.apply(state, [move], assignment)
-        return True
 
     def _victim_component(self, victim: int) -> int | None:
         return self.context.relations.component_of_victim.get(self.context.victim_class[victim].index)

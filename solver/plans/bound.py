@@ -7,9 +7,7 @@ from enum import StrEnum
 from operator import le
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.custom_tiers import (
-    reported_bound,
-)
+from ...framework.planning.measures.custom_tiers import reported_bound
 from ...models.plan import Tier
 
 if TYPE_CHECKING:
@@ -31,7 +29,6 @@ class Source(StrEnum):
     LP_RELAXATION = "the LP relaxation"
     GROUP_DOMAINS = "group domains"
     COMPONENTS = "the sum over components"
-    WARM_START = "the previous round"
     UNMATCHED_OUTCOME = "an outcome of greedy that no plan matches"
     AGGREGATE_RELAXATION = "the aggregate relaxation"
     PURCHASE_MASTER = "the model of purchases"

@@ -16,10 +16,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.ranks import total_alternative_rank
 from ...framework.index.caches import Dependency, cached
-from ...framework.planning.measures.custom_tiers import (
-    custom_tiers,
-    custom_value,
-)
+from ...framework.planning.measures.custom_tiers import custom_tiers, custom_value
 from ...framework.planning.measures.group_preferences import (
     desired_count_shortfall,
     preferred_topology_excess,

@@ -8,11 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.custom_tiers import (
-    custom_tiers,
-    custom_value,
-    missing_bound,
-)
+from ...framework.planning.measures.custom_tiers import custom_tiers, custom_value, missing_bound
 from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers

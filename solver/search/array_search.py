@@ -17,9 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...framework.planning.measures.custom_tiers import (
-    custom_tiers,
-)
+from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models import tiers
 from ..arrays.costs import build_costs
 from ..arrays.decoding import assignment_of, decode

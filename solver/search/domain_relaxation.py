@@ -32,7 +32,7 @@ from ..ordering.components import relations_of
 from ..ordering.decoding import assign_pods
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
     from ortools.sat.python import cp_model
 
@@ -192,44 +192,29 @@ class DomainRelaxation:
 
     def plan(self, deadline: Deadline) -> Assignment | None:
         """Place groups by domains, higher priorities first, then their members node by node."""
-        best: Assignment | None = None
-        for number, with_cuts in enumerate(self._masters):
-            share = 1.0 if number + 1 == len(self._masters) else _ALTERNATIVE_SHARE
-            assignment = self._plan(with_cuts, deadline.fraction(share))
-            if assignment is not None and (best is None or self._better(assignment, best)):
-                best = assignment
-            if best is not None and len(best.placed) == len(self.problem.cluster.pending):
-                break
-        return best
+        return max(self._assignments(deadline), key=self._pods_by_level, default=None)
 
-    def _better(self, one: Assignment, other: Assignment) -> bool:
-        """Whether one assignment places more pods than another, from the highest priority down."""
+    def _pods_by_level(self, assignment: Assignment) -> list[int]:
+        levels = [self.problem.cluster.pods[i].priority for i in assignment.placed]
+        return [levels.count(level) for level in self.problem.levels]
 
-        def pods_by_level(assignment: Assignment) -> list[int]:
-            levels = [self.problem.cluster.pods[i].priority for i in assignment.placed]
-            return [levels.count(level) for level in self.problem.levels]
-
-        return pods_by_level(one) > pods_by_level(other)
-
-    def _plan(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> Assignment | None:
-        """Choose domains and expand them, again after each cut; return the best assignment.
-
-        Return None if there is no choice, or only the one that an earlier call has `expanded`.
-        """
-        best: Assignment | None = None
-        for _ in range(_CUT_ROUNDS):
-            chosen = self._choose(with_cuts, deadline.fraction(_CHOICE_SHARE))
-            if not chosen or chosen == with_cuts.expanded or deadline.expired:
-                return best
-            assignment, complete = self._expand(with_cuts, chosen, deadline)
-            if best is None or self._better(assignment, best):
-                best = assignment
-            if complete:
-                with_cuts.expanded = chosen
-                return best
-            with_cuts.solutions.clear()
-            with_cuts.master.tighten_overlap_rows()
-        return best
+    def _assignments(self, deadline: Deadline) -> Iterator[Assignment]:
+        """For each master, choose domains and expand them, again after each cut, until all pods fit."""
+        for with_cuts in self._masters:
+            end = deadline.fraction(1.0 if with_cuts is self._masters[-1] else _ALTERNATIVE_SHARE)
+            for _ in range(_CUT_ROUNDS):
+                chosen = self._choose(with_cuts, end.fraction(_CHOICE_SHARE))
+                if not chosen or chosen == with_cuts.expanded or end.expired:
+                    break
+                assignment, complete = self._expand(with_cuts, chosen, end)
+                yield assignment
+                if len(assignment.placed) == len(self.problem.cluster.pending):
+                    return
+                if complete:
+                    with_cuts.expanded = chosen
+                    break
+                with_cuts.solutions.clear()
+                with_cuts.master.tighten_overlap_rows()
 
     def _choose(self, with_cuts: _MasterWithCuts, deadline: Deadline) -> list[tuple[int, int]] | None:
         """Solve a master level by level, with all its cuts; return its choice, or None if none was found."""

@@ -9,7 +9,6 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ...framework.rules.groups import groups
-from ..ordering.decoding import order_and_complete
 from ..plans.bound import Source
 from .domain_relaxation import DomainRelaxation
 from .scheduler import Method
@@ -63,7 +62,7 @@ class GroupDomains(Method):
         assignment = self._relaxation.plan(plan_deadline)
         is_cut_short = plan_deadline.expired
         if assignment is not None:
-            state.offer(*order_and_complete(state.problem, state.sequencer, assignment, state.deadline))
+            state.offer_assignment(assignment)
         state.commit_candidate()
         values, closed = state.incumbent.valuation.by_name(), set(filter(state.is_proven, state.names))
         for name, bound in self._relaxation.bounds(values, deadline, closed).items():

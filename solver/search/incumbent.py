@@ -12,9 +12,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.custom_tiers import (
-    reported_bound,
-)
+from ...framework.planning.measures.custom_tiers import reported_bound
 from ...models.errors import BoundContradiction
 from ...models.extensions import blamed
 from ..failures import is_strict, report
@@ -166,11 +164,9 @@ class Incumbent:
 
     def cost_of_value(self, name: str, value: int) -> int:
         """Convert a tier's value to its cost, of which less is better."""
-        return self._signed(self._position[name], value)
+        return -value if self.valuation.tiers[self._position[name]].sense == "max" else value
 
-    def value_of_cost(self, name: str, cost: int) -> int:
-        """Convert a tier's cost to its value."""
-        return self._signed(self._position[name], cost)
+    value_of_cost = cost_of_value  # the conversion is its own inverse
 
     def _cost(self, bound: Bound) -> int:
         return self.cost_of_value(bound.tier, bound.value)
@@ -183,7 +179,3 @@ class Incumbent:
         self.withdraw(
             bound.source, f"{bound.tier}: the plan attains {value}, the bound is {bound.value}", outcome
         )
-
-    def _signed(self, k: int, value: int) -> int:
-        """Turn a tier's value into its cost, or a cost into the value."""
-        return -value if self.valuation.tiers[k].sense == "max" else value

@@ -19,10 +19,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 import numpy as np
 
-from ...framework.planning.measures.custom_tiers import (
-    custom_tiers,
-    reported_bound,
-)
+from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
 from ...framework.planning.measures.weights import placed_weight
 from ...models import tiers
 from ...models.errors import ExtensionError, InternalError
@@ -34,7 +31,7 @@ from ..deadline import Deadline, monotonic, peek_clock
 from ..model.round_model import RoundModel
 from ..options import Progress
 from ..ordering.decoding import apply_and_fill, assign_pods, salvage
-from ..ordering.sequencer import Sequencer
+from ..ordering.sequencer import OrderResult, Sequencer
 from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome, dump
@@ -49,6 +46,7 @@ if TYPE_CHECKING:
     from ...framework.state.state import State
     from ..model.solution import Solution
     from ..options import ProgressCallback, SolveOptions
+    from ..ordering.assignment import Assignment
     from ..plans.objective import ObjectiveVector
     from .params import SearchParams
 
@@ -107,12 +105,21 @@ class Tally:
         """How often it improved a plan or a bound."""
         return self.plans + self.bounds
 
-    def add(self, other: Tally) -> None:
+    def add(self, other: Tally | MethodStats) -> None:
         """Add the counts of another record."""
         self.seconds += other.seconds
         self.turns += other.turns
         self.plans += other.plans
         self.bounds += other.bounds
+
+
+def statistics_of(tallies: dict[str, Tally]) -> tuple[MethodStats, ...]:
+    """Return the records of the methods that have had a turn."""
+    return tuple(
+        MethodStats(name=name, seconds=round(t.seconds, 3), turns=t.turns, plans=t.plans, bounds=t.bounds)
+        for name, t in tallies.items()
+        if t.turns
+    )
 
 
 @dataclass
@@ -336,22 +343,25 @@ class SearchState:
         self.bound(name)  # the trivial bound goes first, and remains if this one is withdrawn
         self.turn.bounds += self.incumbent.add_bound(Bound(name, bound, source, given))
 
+    def offer_assignment(self, assignment: Assignment) -> tuple[OrderResult, ObjectiveVector]:
+        """Order an assignment's steps, or as many as possible, add any pod that fits, and offer the plan."""
+        problem, chosen = self.problem, assignment.allocations
+        result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
+        moves = salvage(problem, result.partial, chosen) if result.moves is None else result.moves
+        return result, self.offer(*apply_and_fill(problem, moves, chosen, deadline=self.deadline))
+
     def decode(self, solution: Solution, names: Sequence[str]) -> Decoded:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
         assignment = assign_pods(self.problem, solution)
-        chosen = assignment.allocations
-        result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
+        result, value = self.offer_assignment(assignment)
         if result.moves is None:
-            retained = salvage(self.problem, result.partial, chosen)
-            self.offer(*apply_and_fill(self.problem, retained, chosen, deadline=self.deadline))
             if result.conflict is None:
                 return Decoded.FELL_SHORT
             # Exclude the conflict, unless a solution places or evicts more of the pods in `relaxing`.
             self.model.add_nogood(result.conflict, result.relaxing, solution)
             return Decoded.EXCLUDED
-        value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, deadline=self.deadline))
         if custom := custom_tiers(self.problem.cluster):  # further pods may have made such a tier worse
-            value = self.offer(*apply_and_fill(self.problem, result.moves, chosen, order=()))
+            value = self.offer(*apply_and_fill(self.problem, result.moves, assignment.allocations, order=()))
             for tier in (t for t in value.tiers if t.name in custom and t.name in solution.goals):
                 if tier.cost > self.incumbent.cost_of_value(tier.name, solution.goals[tier.name]):
                     raise ExtensionError(
@@ -393,11 +403,7 @@ class SearchState:
 
     def statistics(self) -> tuple[MethodStats, ...]:
         """Return the record of each method that has had a turn."""
-        return tuple(
-            MethodStats(name=name, seconds=round(t.seconds, 3), turns=t.turns, plans=t.plans, bounds=t.bounds)
-            for name, t in self._tallies.items()
-            if t.turns
-        )
+        return statistics_of(self._tallies)
 
     def report(self, tier: str, incumbent: int | None, bound: int | None) -> None:
         """Report the progress of a tier to the caller."""

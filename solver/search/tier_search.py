@@ -8,9 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
-from ...framework.planning.measures.custom_tiers import (
-    custom_tiers,
-)
+from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models.progress import ProgressListener, ignore_progress
 from ..deadline import OutOfTime, monotonic, uninterrupted
 from ..failures import containing_errors, report
@@ -18,7 +16,6 @@ from ..kernel.compiler import is_compiling
 from ..plans.bound import Source
 from ..plans.trivial_bounds import counted_bounds
 from ..record import Record
-from ..warm import COLD, WarmStart
 from .array_methods import LocalSearchMethod, RelaxedRound
 from .array_search import ArraySearch
 from .audit import Audit
@@ -124,7 +121,7 @@ class RoundSearch:
             LinearRelaxation(state, arrays.is_searching_tier),
         ]
 
-    def run(self, candidates: Iterable[Outcome], warm_start: WarmStart = COLD) -> RoundResult:
+    def run(self, candidates: Iterable[Outcome], warm_start: Outcome | None = None) -> RoundResult:
         """Improve on the candidates until every tier is proven or time is out.
 
         The `candidates` are the starting plans, such as greedy's. An inadmissible one is repaired if
@@ -136,11 +133,8 @@ class RoundSearch:
             while waiting:
                 self._consider(waiting[0])
                 del waiting[0]
-            for bound in warm_start.bounds:
-                state.incumbent.add_bound(bound)
-            open_tiers = [name for name in state.names if not state.is_proven(name)]
-            if open_tiers and warm_start.start is not None:
-                self._consider(warm_start.start)
+            if warm_start is not None and not all(map(state.is_proven, state.names)):
+                self._consider(warm_start)
             state.incumbent.report_to(self._record)
             grace = max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)
             hard_deadline = state.deadline.reserving(-grace)  # later than the deadline, by the grace period
@@ -181,10 +175,7 @@ class RoundSearch:
 
     def _check_bounds(self, *, is_last: bool = False) -> None:
         self._audit.relaxation = self._arrays.relaxation
-        # A check stops all threads, for seconds on so large a round. It can wait for the final bounds, unless
-        # the search is about to end because of the bounds.
-        if self.baseline is None or not any(self.state.gaps()):
-            self._audit.check_closed_tiers(self.state, is_last=is_last)
+        self._audit.check_closed_tiers(self.state, is_last=is_last)
 
     def _consider(self, outcome: Outcome) -> None:
         """Offer a candidate, or the part of it that can be repaired."""

@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import replace
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import pytest
 from support.assertions.plans import check_optimal
@@ -10,7 +10,6 @@ from support.builders.core import budget, cluster, node, pod
 from support.generators.why import OPTIONS
 
 import kubestow as ks
-from kubestow.framework.build import build_cluster
 from kubestow.framework.state.moves import Bind, Leave
 from kubestow.framework.state.state import State
 from kubestow.instances.parsing.timestamps import NewestTimestamp
@@ -27,7 +26,6 @@ from kubestow.solver.plans.nominations import derive_nominations
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.polish.candidate import EditablePlan
 from kubestow.solver.polish.reprieve import drop_needless_waits
-from kubestow.solver.warm import is_restriction
 
 NODE = node("a", cpu="4")
 NEW = pod("new").req(cpu="1").priority(900).tolerate("")
@@ -82,11 +80,6 @@ def test_replay_rejects_waiting_for_stuck_pod():
     optimal, _ = check_optimal(ROLLOUT)
     [refuted] = (finding for finding in check_plan(STUCK["overdue"], optimal) if finding.holds is False)
     assert "no preemptor" in refuted.explanation
-
-
-def test_bounds_are_not_reused_after_a_pod_becomes_stuck():
-    later = replace(ROLLOUT, now=ROLLOUT.now + timedelta(minutes=6))
-    assert not is_restriction(build_cluster(later), build_cluster(ROLLOUT))
 
 
 def test_grace_period_does_not_advance_the_time_of_the_round():
