@@ -98,7 +98,7 @@ def success_rate(accounts: Sequence[Account]) -> float:
 class Focus:
     """The tier that the search works on. It passes over the open tiers from the top, and then starts again.
 
-    A gain in one tier voids the plans' work in those below, and its gap inflates their bounds. So they wait
+    A gain in one tier takes capacity from those below, and its gap inflates their bounds. So they wait
     until the tier is closed, has stalled, or has had its share of the time.
     """
 

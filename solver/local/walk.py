@@ -1,8 +1,8 @@
 """One thread's local search, which drives the compiled kernel.
 
 To improve a tier, it *parks* (takes out) the items that only lower tiers count, lowers the tier's cost, and
-then rebuilds the lower tiers. Tiers are numbered from 1; entry 0 of the state's `cost` counts breaches of
-hard limits.
+then rebuilds the lower tiers; `improve_in_place` parks nothing. Tiers are numbered from 1; entry 0 of the
+state's `cost` counts breaches of hard limits.
 
 There are two operators. An *insertion* overloads a node and then *repairs* that by moving other pods. An
 *ejection chain* takes out the pods in the way, and places those in turn. Effort is counted in *steps* of

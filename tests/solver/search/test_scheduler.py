@@ -212,3 +212,11 @@ def test_a_change_above_a_tier_forgives_its_idle_turns():
     assert account.debt(first_budget=1.0, weight=1.0) == debt
     account.reset_if_costs_changed(costs_above=(7,))
     assert account.debt(first_budget=1.0, weight=1.0) < debt / 2
+
+
+def test_a_nearly_closed_tier_shares_the_time_with_the_wide_gaps_below_it():
+    focus, tiers = Focus(), [0, 1, 2, 3]
+    first = [
+        focus.order(tiers, [10_000] * 4, [90 - now, 900, 900, 900], now, end=100)[0] for now in range(60)
+    ]
+    assert first.index(1) == 30

@@ -1,0 +1,51 @@
+"""Local search keeps the work on lower tiers, and aims at the nodes with a reduced cost."""
+
+import numpy as np
+import pytest
+from support.builders.core import cluster, node, pod
+
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.search.array_search import new_local_search
+from kubestow.solver.work import metering
+
+# Each node is full with one low pod of 3 CPUs and one of 1, except the last, which lacks the small one.
+N_NODES = 12
+LOW_PODS = {f"large-{k}": (3, k) for k in range(N_NODES)} | {f"small-{k}": (1, k) for k in range(N_NODES - 1)}
+
+
+@pytest.fixture
+def walk_and_start():
+    """Yield a walk, and a solution that places all pods but the one of high priority."""
+    index = build_cluster(
+        cluster(
+            [node(f"n{k:02}", cpu="4") for k in range(N_NODES)],
+            [pod(name).req(cpu=str(cpu)) for name, (cpu, _) in LOW_PODS.items()],
+            pod("high").req(cpu="4").priority(9),
+        )
+    )
+    placed = {index.pod_index[f"default/{name}"]: k for name, (_, k) in LOW_PODS.items()}
+    with metering():
+        search = new_local_search(build_problem(index), SolveOptions(), NEVER)
+        search.prices = lambda above: None if above else np.ones(search.model.capacity.shape)
+        search.lower_bound = lambda above: len(LOW_PODS) if above else 0  # only the first tier is searched
+        with search._walk() as (walk, _):  # noqa: SLF001
+            yield walk, walk.load(assignment_of(search.model, Outcome(placed=placed)))
+
+
+def test_a_gain_in_place_ejects_only_the_pods_in_its_way(walk_and_start):
+    walk, start = walk_and_start
+    result = walk.improve_in_place(start, 1, Deadline.after(0.05))
+    assert (start.costs[0], result.costs[0]) == (1, 0)
+    changed = start.assignment.nodes != result.assignment.nodes
+    assert len(set(start.assignment.nodes[changed]) - {-1}) == 1  # the node that the new pod takes
+
+
+def test_moves_aim_at_nodes_whose_free_capacity_has_a_price(walk_and_start):
+    walk, start = walk_and_start
+    walk.improve_in_place(start, 1, Deadline.after(0.05))
+    assert set(walk.state.wasteful_nodes) == {N_NODES - 1}
