@@ -93,11 +93,6 @@ class GangTracker:
         if pod in self._gang:
             self._bound[self._gang[pod]] += 1
 
-    def undo_binding(self, pod: int) -> None:
-        """Undo `record_binding`."""
-        if pod in self._gang:
-            self._bound[self._gang[pod]] -= 1
-
     def has_started(self, pod: int) -> bool:
         """Whether a member of the pod's gang is bound already."""
         return pod in self._gang and self._bound[self._gang[pod]] > 0
