@@ -12,6 +12,7 @@ from ..instances import catalogue, scenarios
 from ..instances.live.cluster import Target, live_snapshot
 from ..instances.notes.missing_kinds import OWNERS, missing_kinds, missing_owners
 from ..instances.scenarios.loader import load_scenario
+from ..models.conditions import general_causes
 from ..models.ecosystem.rules import UnmodelledRules, cause_of
 from ..models.errors import KubestowError
 from ..models.inputs.scenario import Arrivals, Put, Scenario
@@ -154,7 +155,8 @@ def _conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:
     later = [item for action in actions if isinstance(action, Put) for item in action.objects]
     later += (kind.pod for action in actions if isinstance(action, Arrivals) for kind in action.kinds)
     reported = {item.cause for item in conditions}
-    causes = map(cause_of, UnmodelledRules(scenario.snapshot, later).all_names())
+    names = UnmodelledRules(scenario.snapshot, later).all_names()
+    causes = (*general_causes(scenario.snapshot), *map(cause_of, names))
     conditions += tuple(VerdictCondition(cause=cause, pods=()) for cause in causes if cause not in reported)
     workloads = (w for w in (*scenario.snapshot.custom_resources, *later) if isinstance(w, CustomWorkload))
     started = set(map(owner_key, scenario.snapshot.jobs))

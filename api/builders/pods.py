@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from copy import deepcopy
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.kinds import KINDS
 from ...models.kubernetes.pod import Pod
 from ..arguments import require_integer
 from .making import build_object
@@ -17,9 +18,6 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
     from .placement import Labels
-
-_OWNER_API_VERSIONS: Final = {"Job": "batch/v1", "ReplicationController": "v1", "Node": "v1"}
-"""The API versions of the built-in owners of pods that are not in `apps/v1`."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -54,7 +52,7 @@ class PodBuilder(PlacementBuilder):
         kind, slash, name = owner.partition("/")
         if not slash:
             raise KubestowError(f"owner: must be KIND/NAME, such as ReplicaSet/web, not {owner!r}")
-        api_version = _OWNER_API_VERSIONS.get(kind, "apps/v1")
+        api_version = KINDS[kind].model_fields["api_version"].default if kind in KINDS else "apps/v1"
         reference = {"apiVersion": api_version, "kind": kind, "name": name, "controller": True}
         return self.changed(lambda d: d["metadata"].update(ownerReferences=[reference]))
 

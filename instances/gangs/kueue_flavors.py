@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from ...models.kubernetes import kueue
 from ...models.kubernetes.affinity import Affinity
+from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.meta import ObjectMeta
@@ -21,6 +22,7 @@ from ...models.kubernetes.node import Taint
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.queueing import NO_FLAVOR
 from ...models.kubernetes.requests import pod_requests
+from ...models.node_matching import first_untolerated
 from .node_affinity import with_required_terms
 from .translation import Translation
 
@@ -47,17 +49,9 @@ class FlavorChoice(NamedTuple):
 
 def untolerated_taints(flavor: kueue.ResourceFlavorSpec, pod: Pod) -> list[Taint]:
     """Return the taints for which Kueue does not give a flavor to a pod."""
-    return [
-        taint
-        for taint in flavor.node_taints
-        if taint.effect != "PreferNoSchedule"
-        and not any(
-            toleration.key in ("", taint.key)
-            and toleration.effect in ("", taint.effect)
-            and (toleration.operator == "Exists" or toleration.value == taint.value)
-            for toleration in (*pod.spec.tolerations, *flavor.tolerations)
-        )
-    ]
+    tolerations = (*pod.spec.tolerations, *flavor.tolerations)
+    gates = FeatureGates()  # Kueue accepts Lt and Gt whatever the cluster's gates are
+    return [taint for taint in flavor.node_taints if first_untolerated([taint], tolerations, gates)]
 
 
 def taint_text(taint: Taint) -> str:

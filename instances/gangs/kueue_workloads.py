@@ -274,10 +274,8 @@ def _inherited_label(pod: Pod, key: str, owners: Owners | None) -> str:
     own_value = annotation_or_label(pod, key)
     if own_value or owners is None:
         return own_value
-    owner = owners.of(pod)
-    if owner is None:
-        return ""
-    return annotation_or_label(owners.of(owner) or owner, key)  # for a ReplicaSet, its Deployment
+    owner = owners.top(pod)
+    return annotation_or_label(owner, key) if owner else ""  # for a ReplicaSet, its Deployment
 
 
 def _workload_name(pod: Pod) -> tuple[str, str]:

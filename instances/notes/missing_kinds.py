@@ -21,8 +21,6 @@ from ...models.snapshot import Snapshot
 from ..dump import kubectl_resource_name
 
 _NOT_FOUND: Final = "each is treated as missing"
-# The owners by which default topology spreading groups pods.
-_SPREADING: Final = ("ReplicaSet", "StatefulSet", "ReplicationController")
 
 OWNERS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if not row.revision_label)
 """Kinds of workloads that pods belong to."""
@@ -42,8 +40,10 @@ def missing_kinds(snapshot: Snapshot, exempt: Collection[str] = ()) -> list[str]
         for pod in snapshot.pods
         if not pod.spec.node_name and not pod.is_terminal and not pod.spec.topology_spread_constraints
     ]
+    # The owners by which default topology spreading groups pods.
+    kinds = [kind for kind in OWNERS if BUILT_IN_KINDS[kind].has_replicas]
     consequence = "default topology spreading cannot group the pods"
-    return [*_objects(snapshot, exempt), *_owners(snapshot, spread, _SPREADING, exempt, consequence)]
+    return [*_objects(snapshot, exempt), *_owners(snapshot, spread, kinds, exempt, consequence)]
 
 
 def missing_kinds_for_pod(snapshot: Snapshot, key: str) -> list[str]:

@@ -123,7 +123,11 @@ class _Loader:
                     "nodes", "no nodes: a trace has no nodes of its own, so specify them here"
                 )
             events += trace.events
-            snapshot = replace(snapshot, notes=(*snapshot.notes, *trace.notes))
+            snapshot = replace(
+                snapshot,
+                notes=(*snapshot.notes, *trace.notes),
+                unmodelled=(*snapshot.unmodelled, *trace.unmodelled),
+            )
         scenario = Scenario(
             name=name,
             snapshot=replace(snapshot, name=name),

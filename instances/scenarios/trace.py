@@ -39,11 +39,14 @@ class Trace:
         The time of the last event, even if it does not affect scheduling (nanoseconds).
     notes : tuple of str
         The kinds that do not affect scheduling, with how often each was applied.
+    unmodelled : tuple of str
+        The causes of conditions, for the other kinds that were skipped.
     """
 
     events: tuple[TimedEvent, ...]
     end: int
     notes: tuple[str, ...]
+    unmodelled: tuple[str, ...]
 
 
 def load_sktrace(path: Path) -> Trace:
@@ -65,7 +68,12 @@ def load_sktrace(path: Path) -> Trace:
             for item in _objects(moment.deleted, str(path)):
                 events.append(TimedEvent(moment.offset, Delete(item.kind, item.key)))
     times = dict(_run_times(reader))
-    return Trace(tuple(_with_run_times(event, times) for event in events), reader.end, reader.notes())
+    return Trace(
+        tuple(_with_run_times(event, times) for event in events),
+        reader.end,
+        reader.notes(),
+        reader.unmodelled(),
+    )
 
 
 def _objects(items: Iterable[TraceObject], file: str) -> Iterator[KubeObject]:

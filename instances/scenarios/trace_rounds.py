@@ -58,13 +58,14 @@ class TraceObjects(NamedTuple):
     objects : list of mapping
         The raw objects, as they were sent to the API server.
     now : datetime
-    notes : tuple of str
+    notes, unmodelled : tuple of str
     """
 
     digest: bytes
     objects: list[Mapping[str, Any]]
     now: datetime
     notes: tuple[str, ...]
+    unmodelled: tuple[str, ...]
 
 
 def scan(path: Path) -> TraceSummary:
@@ -119,7 +120,7 @@ def objects_at(path: Path, offset: int | None, content: bytes | None = None) -> 
     now = datetime.fromtimestamp(reader.start, UTC) + timedelta(
         seconds=(reader.end if offset is None else offset) / SECOND
     )
-    return TraceObjects(digest, list(objects), now, reader.notes())
+    return TraceObjects(digest, list(objects), now, reader.notes(), reader.unmodelled())
 
 
 def round_of(
@@ -146,7 +147,9 @@ def round_of(
         expand=True,
         feature_gates=feature_gates,
     )
-    return replace(snapshot, notes=(*snapshot.notes, *trace.notes))
+    return replace(
+        snapshot, notes=(*snapshot.notes, *trace.notes), unmodelled=(*snapshot.unmodelled, *trace.unmodelled)
+    )
 
 
 class _LiveObject(NamedTuple):

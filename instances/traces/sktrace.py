@@ -7,7 +7,8 @@ first event holds the initial objects. `pod_lifecycles` gives the run times of a
 The file is read as a stream: one event is in memory at a time. The conversion follows two rules:
 
 - Objects are read as they were posted, without the nodes that pods ran on, since those are to be chosen.
-- Kinds that do not affect scheduling are skipped and counted.
+- Kinds that do not affect scheduling are skipped and counted. Skipped kinds that would create pods,
+  such as CronJobs, or that restrict them, make the answer conditional.
 """
 
 from __future__ import annotations
@@ -17,11 +18,13 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, BinaryIO, Final
 
+from ...models.ecosystem.projects import project_of_unmodelled_kind
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND
 from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.workload_kinds import KindTable
 from ..parsing.packed_stream import PackedStream
 
 if TYPE_CHECKING:
@@ -89,6 +92,8 @@ class TraceReader:
         self.end = 0
         self.lifecycles: dict[str, list[Any]] = {}
         self.ignored: Counter[str] = Counter()
+        self._unmodelled: set[str] = set()
+        self._kinds = KindTable()
 
     def moments(self) -> Iterator[TraceEvent]:
         """Yield the events in time order, then read the rest of the file."""
@@ -112,6 +117,16 @@ class TraceReader:
         """Return a note on the kinds that do not affect scheduling, if there are any."""
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(self.ignored.items()))
         return (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
+
+    def unmodelled(self) -> tuple[str, ...]:
+        """Return the cause of a condition for each skipped kind that could affect scheduling."""
+        return tuple(f"not modelled: the trace's kind {kind}" for kind in sorted(self._unmodelled))
+
+    def _skip(self, kind: str, version: str) -> None:
+        if self._kinds.row(kind, version) or project_of_unmodelled_kind(kind, version.rpartition("/")[0]):
+            self._unmodelled.add(kind)
+        else:
+            self.ignored[kind] += 1
 
     def _check_version(self, version: object) -> None:
         if version != _VERSION:
@@ -145,7 +160,7 @@ class TraceReader:
             model = find_kind(kind, version)
             if model is None or not issubclass(model, KubeObject):
                 if field == "applied_objs":
-                    self.ignored[kind] += 1
+                    self._skip(kind, version)
                 continue
             if model is Pod and isinstance(raw.get("spec"), dict):
                 raw = {**raw, "spec": {**raw["spec"], "nodeName": None}, "status": None}

@@ -6,17 +6,20 @@ from support.builders.what_if import budget, node, pod, workload
 from support.runners.simulation import Run
 
 import kubestow as ks
+from kubestow.instances.gangs.kueue_flavors import untolerated_taints
 from kubestow.instances.size_limits import MAX_PODS, check_pod_limit
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import InputError
 from kubestow.models.inputs import changes
 from kubestow.models.inputs.scenario import SECOND, Delete, Drain, Put, Scale, Scenario, TimedEvent, Zone
+from kubestow.models.kubernetes.kueue import ResourceFlavorSpec
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.workload_kinds import (
     BUILT_IN_KINDS,
     SCALABLE_KINDS,
     UNKNOWN_KIND,
     WORKLOAD_KINDS,
+    WorkloadKindSpec,
 )
 from kubestow.models.lifecycle.owners import workloads_in
 from kubestow.planners.check.plans import check_plan
@@ -218,3 +221,36 @@ def test_pod_limit_applies_to_every_scalable_kind(kind):
     item["spec"]["parallelism" if kind == "Job" else "replicas"] = MAX_PODS + 1
     with pytest.raises(InputError, match="the limit is"):
         check_pod_limit(cluster(*NODES, item), "scenario.yaml")
+
+
+@pytest.mark.parametrize(
+    "operator, value, is_tolerated", [("Gt", "900", True), ("Gt", "950", False), ("Lt", "990", True)]
+)
+def test_kueue_flavor_and_node_agree_on_a_toleration(operator, value, is_tolerated):
+    taints = [{"key": "sla", "value": "950", "effect": "NoSchedule"}]
+    tolerations = [{"key": "sla", "operator": operator, "value": value}]
+    snapshot = cluster(NODES[0] | {"spec": {"taints": taints}}, pod("web", tolerations=tolerations))
+    assert bool(ks.greedy(snapshot).placed) == is_tolerated
+    flavor = ResourceFlavorSpec.model_validate({"nodeTaints": taints})
+    assert (not untolerated_taints(flavor, snapshot.pods[0])) == is_tolerated
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [{}, {"restartsTogether": True}, {"stopsWithNode": True}, {"replaces": "after-termination"}],
+    ids=str,
+)
+def test_new_kind_needs_only_its_row(fields):
+    pod_sets = [{"name": "main", "template": "spec.template", "count": ["spec.replicas"]}]
+    spec = {"group": "example.com", "kind": "Herd", "podSets": pod_sets, **fields}
+    declared = {
+        "apiVersion": "kubestow/v1",
+        "kind": "WorkloadKind",
+        "metadata": {"name": "herd"},
+        "spec": spec,
+    }
+    herd = controller("ReplicaSet") | {"apiVersion": "example.com/v1", "kind": "Herd"}
+    assert len(cluster(*NODES, declared, herd, expand=True).pods) == 2
+    row = WorkloadKindSpec.model_validate(spec)
+    snapshot = cluster(*NODES, declared, herd, *running(row), expand=True)
+    assert replaced_by_command(snapshot, "a") == (expected_replacements(row),) * 3

@@ -8,8 +8,11 @@ from support.builders.traces import CRON_JOB, DEPLOYMENT, START, event, pod, wri
 from support.paths import EXTERNAL_DATA
 from support.runners.simulation import Run
 
+from kubestow import greedy, simulate
+from kubestow.instances.scenarios.cluster import ClusterSource
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.instances.scenarios.trace import load_sktrace
+from kubestow.instances.scenarios.trace_rounds import objects_at, round_of
 from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs.scenario import SECOND, Delete, Put
 from kubestow.models.kubernetes.annotations import RUNS_FOR
@@ -63,9 +66,11 @@ def test_recorded_node_and_phase_are_dropped(trace):
 
 
 def test_ignored_kinds_are_noted_and_extend_trace(trace):
-    write_simkube_trace(trace, event(0, CRON_JOB), event(60, deleted=[CRON_JOB]))
+    write_simkube_trace(
+        trace, event(0, {"apiVersion": "v1", "kind": "ConfigMap"}), event(60, deleted=[CRON_JOB])
+    )
     loaded = load_sktrace(trace)
-    assert loaded.notes == ("the trace has kinds that play no part: 1 CronJob",)
+    assert loaded.notes == ("the trace has kinds that play no part: 1 ConfigMap",)
     assert (loaded.events, loaded.end) == ((), 60 * SECOND)
 
 
@@ -84,7 +89,7 @@ def test_a_scenario_runs_a_trace_to_a_minute_after_its_end(trace):
     loaded = load_scenario(scenario)
     assert loaded.duration == 90 * SECOND
     assert [item.at // SECOND for item in loaded.events] == [0, 30, 40]
-    assert any("1 CronJob" in note for note in loaded.snapshot.notes)
+    assert [item.cause for item in simulate(loaded).conditions] == ["not modelled: the trace's kind CronJob"]
     run = Run(loaded)
     [finished] = run.of("PodFinished")
     assert (finished["pod"], int(finished["t"])) == ("shop/a", 21)
@@ -187,3 +192,17 @@ def test_a_published_trace_is_read(name, puts, seconds):
     loaded = load_sktrace(file)
     assert sum(isinstance(item.action, Put) for item in loaded.events) == puts
     assert loaded.end == seconds * SECOND
+
+
+@pytest.mark.parametrize(
+    "kind, version",
+    [
+        ("CronJob", "batch/v1"),
+        ("Workflow", "argoproj.io/v1alpha1"),
+        ("TrainJob", "trainer.kubeflow.org/v1alpha1"),
+    ],
+)
+def test_skipped_workload_makes_a_round_conditional(trace, kind, version):
+    write_simkube_trace(trace, event(0, pod("a"), CRON_JOB | {"kind": kind, "apiVersion": version}))
+    snapshot = round_of(objects_at(trace, None), ClusterSource(()), [], "trace", None)
+    assert [item.cause for item in greedy(snapshot).conditions] == [f"not modelled: the trace's kind {kind}"]
