@@ -12,7 +12,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.moves import Bind, Leave, Mark, Move
 from kubestow.framework.state.state import State
-from kubestow.instances.generators.device_objects import device_claim, device_class, resource_slice
+from kubestow.instances.generators.objects import device_claim, device_class, resource_slice
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion

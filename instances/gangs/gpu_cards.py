@@ -16,6 +16,7 @@ from ...models.kubernetes.quantity import parse_quantity
 from ...models.kubernetes.requests import in_units
 from ...models.kubernetes.resource_api import DeviceClass, ResourceSlice
 from ...models.lifecycle.owners import with_status
+from ..generators import objects
 
 if TYPE_CHECKING:
     from ...models.kubernetes.node import Node
@@ -64,10 +65,7 @@ def _all_cards(node: Node, file: str) -> tuple[str, list[Card]]:
 
 def device_class(system: str) -> DeviceClass:
     """Return the class of a system's cards."""
-    selector = {"cel": {"expression": f'device.driver == "{driver_of(system)}"'}}
-    return DeviceClass.model_validate(
-        {"metadata": {"name": driver_of(system)}, "spec": {"selectors": [selector]}}
-    )
+    return DeviceClass.model_validate(objects.device_class(driver_of(system), driver_of(system)))
 
 
 def with_cards(snapshot: Snapshot) -> Snapshot:
@@ -83,15 +81,9 @@ def with_cards(snapshot: Snapshot) -> Snapshot:
         system, cards = cards_of(node, snapshot.name)
         if node.name in nodes_with_slices or not cards or driver_of(system) not in drivers:
             continue
-        spec = {
-            "driver": driver_of(system),
-            "nodeName": node.name,
-            "pool": {"name": node.name, "generation": 1, "resourceSliceCount": 1},
-            "devices": [_device(k, card) for k, card in enumerate(cards)],
-        }
-        slices.append(
-            ResourceSlice.model_validate({"metadata": {"name": f"{node.name}-cards"}, "spec": spec})
-        )
+        devices = [_device(k, card) for k, card in enumerate(cards)]
+        raw = objects.resource_slice(f"{node.name}-cards", node.name, driver_of(system), devices=devices)
+        slices.append(ResourceSlice.model_validate(raw))
         _, all_cards = _all_cards(node, snapshot.name)
         nodes[n] = _with_totals(node, system, all_cards)
     return replace(snapshot, nodes=tuple(nodes), resource_slices=(*snapshot.resource_slices, *slices))

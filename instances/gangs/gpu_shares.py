@@ -25,6 +25,10 @@ from ...models.kubernetes.queueing import ALL_PRIORITIES
 from ...models.kubernetes.resource_api import ResourceClaim, ResourceClaimTemplate
 from ...models.lifecycle.new_claims import device_claim
 from ...models.lifecycle.owners import stable_uid
+from ..generators.objects import (
+    allocated_status,
+    node_selector,
+)
 from .gpu_cards import KAI, cards_of, device_class, driver_of, with_cards
 from .gpu_demands import Share, kai_fraction, plugin_shares, whole_cards
 from .hami_quotas import add_namespace_quotas
@@ -260,11 +264,7 @@ class _ClaimBuilder:
                         "consumedCapacity": {key: str(amount) for key, amount in amounts.items()},
                     }
                 )
-        on_node = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]}
-        return {
-            "allocation": {"devices": {"results": results}, "nodeSelector": {"nodeSelectorTerms": [on_node]}},
-            "reservedFor": [{"resource": "pods", "name": pod.name, "uid": pod.metadata.uid}],
-        }
+        return allocated_status(results, node_selector("metadata.name", node), pod.name, pod.metadata.uid)
 
     @cached_property
     def _has_coreless_share(self) -> bool:

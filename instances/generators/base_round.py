@@ -18,6 +18,12 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
+from .objects import (
+    app_pod,
+    node_manifest,
+    running_on,
+)
+
 Manifest = dict[str, Any]
 
 ZONE = "topology.kubernetes.io/zone"
@@ -75,9 +81,7 @@ class BaseRound:
             used += cpu
             app = f"old-{self.rng.randrange(_RUNNING_APPS)}"
             pod = _pod(f"{app}-{len(self.running):04d}", app, cpu, cpu, 0, created=0)
-            pod["spec"]["nodeName"] = node
-            pod["status"] = {"phase": "Running", "startTime": pod["metadata"]["creationTimestamp"]}
-            self.running.append(pod)
+            self.running.append(running_on(pod, node))
         return used
 
     def _add_pending(self, pods: int, apps: int, priorities: int, total_cpu: float) -> None:
@@ -105,37 +109,8 @@ class BaseRound:
 
 def _node(name: str, cpu: int, zone: str) -> Manifest:
     size = {"cpu": f"{cpu}m", "memory": f"{cpu * _MEMORY_PER_CPU // 1000}Mi", "pods": "110"}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": {HOSTNAME: name, ZONE: zone}},
-        "spec": {},
-        "status": {"allocatable": size, "capacity": dict(size)},
-    }
+    return node_manifest(name, {ZONE: zone}, size, spec={})
 
 
 def _pod(name: str, app: str, cpu: int, memory: int, priority: int, created: int) -> Manifest:
-    requests = {"cpu": f"{cpu}m", "memory": f"{memory}Mi"}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": name,
-            "namespace": "default",
-            "labels": {"app": app},
-            "creationTimestamp": _time(created),
-        },
-        "spec": {
-            "priority": priority,
-            "containers": [
-                {"name": "main", "image": "registry.example/app:1", "resources": {"requests": requests}}
-            ],
-        },
-        "status": {"phase": "Pending"},
-    }
-
-
-def _time(seconds: int) -> str:
-    """Return a timestamp on 2026-01-01; it wraps around after 24 hours."""
-    minutes, seconds = divmod(seconds, 60)
-    return f"2026-01-01T{minutes // 60 % 24:02d}:{minutes % 60:02d}:{seconds:02d}Z"
+    return app_pod(name, app, {"cpu": f"{cpu}m", "memory": f"{memory}Mi"}, priority, created)

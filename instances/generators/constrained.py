@@ -7,11 +7,15 @@ describes all parameters.
 from __future__ import annotations
 
 from collections import Counter
+from inspect import signature
 from typing import TYPE_CHECKING, Any
 
 from .base_round import BaseRound, Manifest
 from .constraints import HostPorts, Placement, PodAffinity, Spread
 from .devices import Devices
+from .objects import (
+    manifest,
+)
 from .storage import Volumes
 
 if TYPE_CHECKING:
@@ -20,42 +24,14 @@ if TYPE_CHECKING:
     Constraint = Callable[[list[Manifest]], None]
 
 
-def placement(seed: int, *, tainted: float, density: float, **sizes: Any) -> list[Manifest]:
-    """Taints, tolerations, node selectors and node affinity."""
-    base = _base_round("placement", seed, (tainted, density), sizes)
-    return _constrained(base, density, [Placement(base, tainted)])
-
-
-def host_ports(seed: int, *, ports: int, density: float, **sizes: Any) -> list[Manifest]:
-    """A few host ports that the apps compete for."""
-    base = _base_round("host-ports", seed, (ports, density), sizes)
-    return _constrained(base, density, [HostPorts(base, ports)])
-
-
-def spread(seed: int, *, max_skew: int, min_domains: float, density: float, **sizes: Any) -> list[Manifest]:
-    """Topology spread."""
-    base = _base_round("spread", seed, (max_skew, min_domains, density), sizes)
-    return _constrained(base, density, [Spread(base, max_skew, min_domains)])
-
-
-def pod_affinity(seed: int, *, anti: float, density: float, **sizes: Any) -> list[Manifest]:
-    """Inter-pod affinity and anti-affinity."""
-    base = _base_round("pod-affinity", seed, (anti, density), sizes)
-    return _constrained(base, density, [PodAffinity(base, anti)])
-
-
-def volumes(
-    seed: int, *, bound: float, volumes_per_node: int, density: float, **sizes: Any
+def with_constraint(
+    family: str, rule: Callable[..., Constraint], seed: int, *, density: float, **sizes: Any
 ) -> list[Manifest]:
-    """Zonal volumes and limits."""
-    base = _base_round("volumes", seed, (bound, volumes_per_node, density), sizes)
-    return _constrained(base, density, [Volumes(base, bound, volumes_per_node)])
-
-
-def devices(seed: int, *, devices: int, sharing: str, density: float, **sizes: Any) -> list[Manifest]:
-    """Cards that are whole, shared or partitioned."""
-    base = _base_round("devices", seed, (devices, sharing, density), sizes)
-    return _constrained(base, density, [Devices(base, devices, sharing)])
+    """One constraint. `rule` makes it from the round and from those keywords that its signature names."""
+    _, *names = signature(rule).parameters
+    arguments = [sizes.pop(name) for name in names]
+    base = _base_round(family, seed, (*arguments, density), sizes)
+    return _constrained(base, density, [rule(base, *arguments)])
 
 
 def budgets(seed: int, *, budgeted: float, allowed: float, guarded: float, **sizes: Any) -> list[Manifest]:
@@ -105,28 +81,12 @@ def protect(base: BaseRound, budgeted: float, allowed: float, guarded: float) ->
     for app, running in sorted(Counter(pod["metadata"]["labels"]["app"] for pod in base.running).items()):
         selector = {"matchLabels": {"app": app}}
         if base.rng.random() < budgeted:
-            min_available = running - int(running * allowed)
-            base.others.append(
-                {
-                    "apiVersion": "policy/v1",
-                    "kind": "PodDisruptionBudget",
-                    "metadata": {"name": app, "namespace": "default"},
-                    "spec": {"minAvailable": min_available, "selector": selector},
-                }
-            )
+            spec = {"minAvailable": running - int(running * allowed), "selector": selector}
+            base.others.append(manifest("PodDisruptionBudget", app, spec=spec))
         if base.rng.random() < guarded:
-            base.others.append(_guard(app))
+            guard = manifest("PriorityClass", f"guarded-{app}", value=0)
+            base.others.append(guard | {"allowDisruptionByPriorityGreaterThanOrEqual": _GUARD})
             for pod in base.running:
                 if pod["metadata"]["labels"]["app"] == app:
                     del pod["spec"]["priority"]
                     pod["spec"]["priorityClassName"] = f"guarded-{app}"
-
-
-def _guard(app: str) -> Manifest:
-    return {
-        "apiVersion": "scheduling.k8s.io/v1",
-        "kind": "PriorityClass",
-        "metadata": {"name": f"guarded-{app}"},
-        "value": 0,
-        "allowDisruptionByPriorityGreaterThanOrEqual": _GUARD,
-    }

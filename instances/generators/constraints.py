@@ -9,6 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from .base_round import HOSTNAME, ZONE, BaseRound, Manifest
+from .objects import (
+    node_selector,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -42,8 +45,7 @@ class Placement:
         if kind == "disk":
             spec["nodeSelector"] = {_DISK: rng.choice(["ssd", "hdd"])}
         elif kind == "zone":
-            other = {"key": ZONE, "operator": "NotIn", "values": [rng.choice(self._base.zones)]}
-            terms = {"nodeSelectorTerms": [{"matchExpressions": [other]}]}
+            terms = node_selector(ZONE, rng.choice(self._base.zones), operator="NotIn")
             affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
             spec["affinity"] = affinity
         for pod in pods:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .device_objects import device_claim, device_class, resource_slice
+from .objects import device_claim, device_class, resource_slice
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

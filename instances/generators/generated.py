@@ -11,6 +11,13 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING, Any
 
+from .objects import (
+    app_pod,
+    manifest,
+    node_manifest,
+    running_on,
+)
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -35,7 +42,7 @@ def packing(nodes: int, pods_per_node: int, priorities: int, utilisation: float,
         cpu, memory, priority = rng.randint(100, 1000), rng.randint(100, 1000), rng.randrange(priorities)
         for k in range(replicas):
             requests = {"cpu": f"{cpu}m", "memory": f"{memory}M"}
-            pods.append(_pod(f"rs{number}-{k}", f"rs{number}", requests, priority, created=len(pods)))
+            pods.append(app_pod(f"rs{number}-{k}", f"rs{number}", requests, priority, created=len(pods)))
         cpu_sum += replicas * cpu
         memory_sum += replicas * memory
         number += 1
@@ -84,7 +91,7 @@ def deployments(
         requests = {"cpu": f"{max(10, round(cpu * scale / 10) * 10)}m", "memory": f"{memory}Mi"}
         spread = _spread(name, kind)
         for k in range(replicas[app]):
-            pod = _pod(f"{name}-{k}", name, requests, priority, created=app)
+            pod = app_pod(f"{name}-{k}", name, requests, priority, created=app)
             pod["spec"]["topologySpreadConstraints"] = spread
             objects.append(pod)
     return objects
@@ -101,7 +108,7 @@ def one_app(nodes: int, pods: int = 2000) -> list[Manifest]:
         item["metadata"]["labels"]["topology.kubernetes.io/region"] = "r1"
     spread = _spread("web", "zone")
     for k in range(pods):
-        pod = _pod(f"web-{k:05d}", "web", {"cpu": "500m", "memory": "1Gi"}, priority=0, created=0)
+        pod = app_pod(f"web-{k:05d}", "web", {"cpu": "500m", "memory": "1Gi"}, priority=0, created=0)
         pod["spec"]["topologySpreadConstraints"] = spread
         objects.append(pod)
     return objects
@@ -121,7 +128,7 @@ def rollout(nodes: int, seed: int, *, pods_per_node: int = 4, apps: int = 50) ->
         requests = {"cpu": f"{rng.randrange(1, 21) * 100}m", "memory": f"{rng.randrange(1, 17) * 256}Mi"}
         spread = _spread(name, "zone")
         for k in range(nodes * pods_per_node // apps):
-            pod = _pod(f"{name}-{k}", name, requests, priority=0, created=k // 20)
+            pod = app_pod(f"{name}-{k}", name, requests, priority=0, created=k // 20)
             pod["spec"]["topologySpreadConstraints"] = spread
             objects.append(pod)
     return objects
@@ -144,7 +151,9 @@ def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int
             name, priority = rng.choice(apps)
             requests = {"cpu": "500m", "memory": f"{rng.randrange(1, 9) * 256}Mi"}
             objects.append(
-                _running_on(_pod(f"{name}-{placed[name]}", name, requests, priority, rng.randrange(3600)), n)
+                _running_on(
+                    app_pod(f"{name}-{placed[name]}", name, requests, priority, rng.randrange(3600)), n
+                )
             )
             placed[name] += 1
     objects += _budgets(placed)
@@ -153,7 +162,7 @@ def contested(nodes: int, seed: int, *, pods_per_node: int = 30, preemptors: int
         requests = {"cpu": f"{rng.randrange(2, 9) * 500}m", "memory": "1Gi"}
         spread = _spread(name, "zone" if app % 2 else "none")
         for k in range(preemptors // 10):
-            pod = _pod(f"{name}-{k}", name, requests, priority=1000 + app, created=k)
+            pod = app_pod(f"{name}-{k}", name, requests, priority=1000 + app, created=k)
             pod["spec"]["topologySpreadConstraints"] = spread
             objects.append(pod)
     return objects
@@ -186,7 +195,7 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
         item["metadata"]["labels"]["example.com/price"] = price
         objects += [
             item,
-            _running_on(_owned(_pod(f"agent-{n}", "agent", {"cpu": "250m"}, 1000, 0), "DaemonSet"), n),
+            _running_on(_owned(app_pod(f"agent-{n}", "agent", {"cpu": "250m"}, 1000, 0), "DaemonSet"), n),
         ]
         free = int(int(size["cpu"]) * 1000 * rng.uniform(0.3, 0.7))
         memory_free = int(size["memory"][:-2]) * 1024 * 0.9
@@ -196,14 +205,16 @@ def half_used(nodes: int, seed: int, *, apps: int = 40, waiting: int = 0) -> lis
             if free < 0 or memory_free < 0:
                 break
             requests = {"cpu": f"{cpu}m", "memory": f"{memory}Mi"}
-            pod = _owned(_pod(f"{name}-{placed[name]}", name, requests, 0, 0), "ReplicaSet")
+            pod = _owned(app_pod(f"{name}-{placed[name]}", name, requests, 0, 0), "ReplicaSet")
             if kind == "host":
                 pod["spec"]["topologySpreadConstraints"] = [{**_spread(name, "host")[0], "maxSkew": 5}]
             objects.append(_running_on(pod, n))
             placed[name] += 1
     objects += _budgets({name: count for name, count in list(placed.items())[::3]})
     for k in range(waiting):
-        objects.append(_pod(f"large-{k}", "large", {"cpu": "12", "memory": "40Gi"}, priority=100, created=k))
+        objects.append(
+            app_pod(f"large-{k}", "large", {"cpu": "12", "memory": "40Gi"}, priority=100, created=k)
+        )
     return objects
 
 
@@ -235,7 +246,7 @@ def pool(
         requests = {"cpu": f"{int(cpu_per_weight * weight)}m", "memory": f"{weight * 256}Mi"}
         owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": f"{name}-1", "controller": True}
         for k in range(copies):
-            pod = _pod(f"{name}-{k:05d}", name, requests, priority=0, created=k)
+            pod = app_pod(f"{name}-{k:05d}", name, requests, priority=0, created=k)
             pod["metadata"]["ownerReferences"] = [owner]
             pod["spec"]["topologySpreadConstraints"] = _spread(name, "zone" if app % 2 else "none")
             zone = k % 3
@@ -258,29 +269,23 @@ def _running_pods(rng: random.Random, nodes: int, in_use: float) -> Iterator[Man
                 break
             free -= cpu
             requests = {"cpu": f"{cpu}m", "memory": f"{cpu * 2}Mi"}
-            yield _running_on(_pod(f"{name}-{placed[name]}", name, requests, priority, created=0), n)
+            yield _running_on(app_pod(f"{name}-{placed[name]}", name, requests, priority, created=0), n)
             placed[name] += 1
     yield from _budgets(placed)
 
 
 def _running_on(pod: Manifest, n: int) -> Manifest:
     """Make a pod run on node n since its creation."""
-    pod["spec"]["nodeName"] = f"node-{n:05d}"
-    pod["status"] = {"phase": "Running", "startTime": pod["metadata"]["creationTimestamp"]}
-    return pod
+    return running_on(pod, f"node-{n:05d}")
 
 
 def _budgets(placed: dict[str, int]) -> Iterator[Manifest]:
     """Allow a tenth of each app's running pods to be disrupted."""
     for name, running in placed.items():
         if running:
-            yield {
-                "apiVersion": "policy/v1",
-                "kind": "PodDisruptionBudget",
-                "metadata": {"name": name, "namespace": "default"},
-                "spec": {"maxUnavailable": "10%", "selector": {"matchLabels": {"app": name}}},
-                "status": {"disruptionsAllowed": running // 10, "expectedPods": running},
-            }
+            spec = {"maxUnavailable": "10%", "selector": {"matchLabels": {"app": name}}}
+            status = {"disruptionsAllowed": running // 10, "expectedPods": running}
+            yield manifest("PodDisruptionBudget", name, spec=spec, status=status)
 
 
 def _spread(app: str, kind: str) -> list[Manifest]:
@@ -297,32 +302,4 @@ def _spread(app: str, kind: str) -> list[Manifest]:
 
 
 def _node(n: int, size: dict[str, str], zones: int) -> Manifest:
-    name = f"node-{n:05d}"
-    labels = {"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": f"zone-{n % zones}"}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": labels},
-        "status": {"allocatable": dict(size), "capacity": dict(size)},
-    }
-
-
-def _pod(name: str, app: str, requests: dict[str, str], priority: int, created: int) -> Manifest:
-    minutes, seconds = divmod(created, 60)
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": name,
-            "namespace": "default",
-            "labels": {"app": app},
-            "creationTimestamp": f"2026-01-01T{minutes // 60 % 24:02d}:{minutes % 60:02d}:{seconds:02d}Z",
-        },
-        "spec": {
-            "priority": priority,
-            "containers": [
-                {"name": "main", "image": "registry.example/app:1", "resources": {"requests": requests}}
-            ],
-        },
-        "status": {"phase": "Pending"},
-    }
+    return node_manifest(f"node-{n:05d}", {"topology.kubernetes.io/zone": f"zone-{n % zones}"}, size)

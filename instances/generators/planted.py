@@ -12,6 +12,10 @@ from random import Random
 from typing import Final, NamedTuple
 
 from .base_round import HOSTNAME, Manifest
+from .objects import (
+    node_manifest,
+    pod_manifest,
+)
 
 _SAMPLED_NODES: Final = 16
 _MAX_EXTRA_DRAWS: Final = 4  # per conflict, since a drawn pair may share a node
@@ -146,30 +150,20 @@ class PlantedPacking:
     def _node(self, name: str) -> Manifest:
         # Pod slots never bind, because the packing does not count them.
         size = self._quantities([resource.capacity for resource in self.resources]) | {"pods": "1000"}
-        return {
-            "apiVersion": "v1",
-            "kind": "Node",
-            "metadata": {"name": name, "labels": {HOSTNAME: name}},
-            "status": {"allocatable": size, "capacity": dict(size)},
-        }
+        return node_manifest(name, {}, size)
 
     def _pod(self, app: PlantedApp, name: str, replica: int) -> Manifest:
         resources = {"requests": self._quantities(app.requests)}
         if limits := {key: value for key, value in resources["requests"].items() if "/" in key}:
             resources["limits"] = limits  # required for extended resources
-        container = {"name": "main", "image": "registry.example/app:1", "resources": resources}
-        spec: Manifest = {"containers": [container]}
+        pod = pod_manifest(f"{name}-{replica}", {"labels": {"app": name}}, resources)
         selectors: list[Manifest] = [{"matchLabels": {"app": name}}] if app.one_per_node else []
         if app.conflicts:
             values = [f"app-{other}" for other in sorted(app.conflicts)]
             selectors.append({"matchExpressions": [{"key": "app", "operator": "In", "values": values}]})
         if selectors:
             terms = [{"labelSelector": selector, "topologyKey": HOSTNAME} for selector in selectors]
-            spec["affinity"] = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
-        return {
-            "apiVersion": "v1",
-            "kind": "Pod",
-            "metadata": {"name": f"{name}-{replica}", "namespace": "default", "labels": {"app": name}},
-            "spec": spec,
-            "status": {"phase": "Pending"},
-        }
+            pod["spec"]["affinity"] = {
+                "podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}
+            }
+        return pod

@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
+from .objects import (
+    manifest,
+)
+
 Manifest = dict[str, Any]
 
 
@@ -25,17 +29,9 @@ def with_priority_classes(objects: list[Manifest]) -> list[Manifest]:
             priorities.add(priority)
             spec["priorityClassName"] = _name(priority)
         converted.append({**item, "spec": spec})
-    return [*map(_priority_class, sorted(priorities)), *converted]
+    classes = (manifest("PriorityClass", _name(value), value=value) for value in sorted(priorities))
+    return [*classes, *converted]
 
 
 def _name(priority: int) -> str:
     return f"priority-{priority}"
-
-
-def _priority_class(priority: int) -> Manifest:
-    return {
-        "apiVersion": "scheduling.k8s.io/v1",
-        "kind": "PriorityClass",
-        "metadata": {"name": _name(priority)},
-        "value": priority,
-    }

@@ -9,13 +9,25 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
-from .device_objects import device_claim, device_class, resource_slice
+from .objects import (
+    allocated_status,
+    device_claim,
+    device_class,
+    gang_spec,
+    manifest,
+    node_manifest,
+    node_selector,
+    pod_manifest,
+    resource_slice,
+    timestamp,
+)
 
 if TYPE_CHECKING:
     from .generated import Manifest
 
 RACK = "topology.kubernetes.io/rack"
 DRIVER = "cards.example.com"
+_NODE_SIZE = {"cpu": "64", "memory": "512Gi", "pods": "110"}
 _MAX_CLAIM_DEVICES = 32  # the API's limit on one allocation
 
 
@@ -39,7 +51,9 @@ def racks(
         busy = min(1.0, max(0.0, rng.gauss(in_use, 0.3)))
         for n in range(nodes):
             name = f"rack{r:03d}-node{n:02d}"
-            objects += [_node(name, f"rack{r:03d}"), _slice(name, devices)]
+            cards = [{"name": f"card-{d}"} for d in range(devices)]
+            objects.append(node_manifest(name, {RACK: f"rack{r:03d}"}, _NODE_SIZE))
+            objects.append(resource_slice(f"{name}-cards", name, DRIVER, devices=cards))
             if rng.random() < busy:
                 objects += _job(name, devices, min(rng.randint(1, devices), _MAX_CLAIM_DEVICES))
     rack_devices = nodes * devices
@@ -52,35 +66,15 @@ def racks(
     return objects
 
 
-def _node(name: str, rack: str) -> Manifest:
-    size = {"cpu": "64", "memory": "512Gi", "pods": "110"}
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name, RACK: rack}},
-        "status": {"allocatable": dict(size), "capacity": dict(size)},
-    }
-
-
-def _slice(node: str, devices: int) -> Manifest:
-    cards = [{"name": f"card-{d}"} for d in range(devices)]
-    return resource_slice(f"{node}-cards", node, DRIVER, devices=cards)
-
-
 def _job(node: str, devices: int, allocated: int) -> list[Manifest]:
     """Return a running pod of high priority, and its claim on some of a node's devices."""
     results = [
         {"request": "cards", "driver": DRIVER, "pool": node, "device": f"card-{d}"} for d in range(allocated)
     ]
-    on_node = [{"key": "metadata.name", "operator": "In", "values": [node]}]
     claim = _claim(f"{node}-job", allocated)
-    claim["status"] = {
-        "allocation": {
-            "devices": {"results": results},
-            "nodeSelector": {"nodeSelectorTerms": [{"matchFields": on_node}]},
-        },
-        "reservedFor": [{"resource": "pods", "name": f"{node}-job", "uid": f"{node}-job"}],
-    }
+    claim["status"] = allocated_status(
+        results, node_selector("metadata.name", node), f"{node}-job", f"{node}-job"
+    )
     pod = _pod(f"{node}-job", f"{node}-job", 100000, created=0)
     pod["metadata"]["uid"] = f"{node}-job"
     pod["spec"]["nodeName"] = node
@@ -89,16 +83,8 @@ def _job(node: str, devices: int, allocated: int) -> list[Manifest]:
 
 
 def _gang(name: str, members: int, devices_per_member: int, priority: int, created: int) -> list[Manifest]:
-    group: Manifest = {
-        "apiVersion": "scheduling.k8s.io/v1alpha2",
-        "kind": "PodGroup",
-        "metadata": {"name": name, "namespace": "default"},
-        "spec": {
-            "schedulingPolicy": {"gang": {"minCount": members}},
-            "schedulingConstraints": {"topology": [{"key": RACK}]},
-        },
-    }
-    objects = [group]
+    spec = gang_spec(RACK, minCount=members)
+    objects = [manifest("PodGroup", name, apiVersion="scheduling.k8s.io/v1alpha2", spec=spec)]
     for k in range(members):
         pod = _pod(f"{name}-{k}", f"{name}-{k}", priority, created)
         pod["spec"]["schedulingGroup"] = {"podGroupName": name}
@@ -111,25 +97,9 @@ def _claim(name: str, count: int) -> Manifest:
 
 
 def _pod(name: str, claim: str, priority: int, created: int) -> Manifest:
-    hours, minutes = divmod(created, 60)
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {
-            "name": name,
-            "namespace": "default",
-            "creationTimestamp": f"2026-01-{1 + hours // 24:02d}T{hours % 24:02d}:{minutes:02d}:00Z",
-        },
-        "spec": {
-            "priority": priority,
-            "resourceClaims": [{"name": "cards", "resourceClaimName": claim}],
-            "containers": [
-                {
-                    "name": "main",
-                    "image": "registry.example/train:1",
-                    "resources": {"requests": {"cpu": "2", "memory": "8Gi"}, "claims": [{"name": "cards"}]},
-                }
-            ],
-        },
-        "status": {"phase": "Pending"},
-    }
+    metadata = {"creationTimestamp": timestamp(60 * created)}
+    resources = {"requests": {"cpu": "2", "memory": "8Gi"}, "claims": [{"name": "cards"}]}
+    claims = [{"name": "cards", "resourceClaimName": claim}]
+    return pod_manifest(
+        name, metadata, resources, "registry.example/train:1", priority=priority, resourceClaims=claims
+    )

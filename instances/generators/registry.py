@@ -2,25 +2,28 @@
 
 A *family* is a seeded generator of one kind of synthetic cluster. Its entry in `FAMILIES` names the function
 that makes the manifests, and declares the parameters with their defaults and ranges. The small wrappers
-before it give every such function the form `make(seed, **parameters)`.
+before it give every such function the form `make(seed=seed, **parameters)`.
 """
 
 from __future__ import annotations
 
 import math
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
 from ...models.inputs.generator import GeneratorFamily, Parameter, Value
 from . import constrained, generated
-from .devices import SHARING
+from .constraints import HostPorts, Placement, PodAffinity, Spread
+from .devices import SHARING, Devices
 from .fleet.shapes import SHAPES, fleet
 from .planted import REQUEST_UNITS, PlantedPacking
 from .priority_classes import with_priority_classes
 from .production.layout import POOLS, SITUATIONS
 from .production.manifests import production
 from .racks import racks
+from .storage import Volumes
 from .trees import tree
 
 if TYPE_CHECKING:
@@ -94,22 +97,8 @@ def _share(name: str, default: float, description: str) -> Parameter:
     return Parameter(name=name, default=default, unit="share", description=description)
 
 
-def _packing(
-    seed: int, *, nodes: int, pods_per_node: int, priorities: int, utilisation: float
-) -> list[dict[str, Any]]:
-    return generated.packing(nodes, pods_per_node, priorities, utilisation, seed)
-
-
 def _deployments(seed: int, *, nodes: int, utilisation: float, **parameters: Any) -> list[dict[str, Any]]:
     return generated.deployments(nodes, seed, demand=utilisation, **parameters)
-
-
-def _rollout(seed: int, *, nodes: int, **parameters: Any) -> list[dict[str, Any]]:
-    return generated.rollout(nodes, seed, **parameters)
-
-
-def _contested(seed: int, *, nodes: int, **parameters: Any) -> list[dict[str, Any]]:
-    return generated.contested(nodes, seed, **parameters)
 
 
 def _one_app(seed: int, *, nodes: int, pods: int) -> list[dict[str, Any]]:
@@ -127,7 +116,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="packing",
             title="Tight bin packing on identical nodes; the published packing family",
-            make=_packing,
+            make=generated.packing,
             parameters=(
                 _NODES,
                 replace(
@@ -155,7 +144,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="rollout",
             title="Deployments that roll out together into an empty cluster, each spread over three zones",
-            make=_rollout,
+            make=generated.rollout,
             parameters=(
                 _NODES,
                 replace(_PODS, description="Pending pods per node, the same number of each app."),
@@ -167,7 +156,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="contested",
             title="A full cluster with PDBs, and higher-priority pods that must preempt",
-            make=_contested,
+            make=generated.contested,
             parameters=(
                 _NODES,
                 replace(
@@ -254,13 +243,13 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="placement",
             title="Taints and tolerations, node selectors and node affinity",
-            make=constrained.placement,
+            make=partial(constrained.with_constraint, "placement", Placement),
             parameters=(*_SIZES, _DENSITY, _share("tainted", 0.3, "Probability that a node is tainted.")),
         ),
         GeneratorFamily(
             name="host-ports",
             title="Pods that request host ports",
-            make=constrained.host_ports,
+            make=partial(constrained.with_constraint, "host-ports", HostPorts),
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -277,7 +266,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="spread",
             title="Topology spread over zones and hosts, with minDomains",
-            make=constrained.spread,
+            make=partial(constrained.with_constraint, "spread", Spread),
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -295,7 +284,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="pod-affinity",
             title="Inter-pod affinity by zone and anti-affinity by host",
-            make=constrained.pod_affinity,
+            make=partial(constrained.with_constraint, "pod-affinity", PodAffinity),
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -305,7 +294,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="volumes",
             title="Zonal volumes, bound or dynamically provisioned, with attachment limits",
-            make=constrained.volumes,
+            make=partial(constrained.with_constraint, "volumes", Volumes),
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -323,7 +312,7 @@ FAMILIES: Final[Mapping[str, GeneratorFamily]] = {
         GeneratorFamily(
             name="devices",
             title="Devices: whole cards, shares of cards, or partitions that use up counters",
-            make=constrained.devices,
+            make=partial(constrained.with_constraint, "devices", Devices),
             parameters=(
                 *_SIZES,
                 _DENSITY,
@@ -477,7 +466,7 @@ def generate(name: str, seed: int = 0, **parameters: Value) -> list[dict[str, An
         If there is no such family or parameter, or a value is out of range.
     """
     family = family_of(name)
-    return with_priority_classes(family.make(seed, **parameters_of(family, parameters)))
+    return with_priority_classes(family.make(seed=seed, **parameters_of(family, parameters)))
 
 
 def parameters_of(family: GeneratorFamily, parameters: dict[str, Value]) -> dict[str, Value]:

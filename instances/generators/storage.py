@@ -5,6 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from .base_round import ZONE, BaseRound, Manifest
+from .objects import (
+    manifest,
+    node_selector,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -23,13 +27,7 @@ class Volumes:
     def __init__(self, base: BaseRound, bound: float, volumes_per_node: int) -> None:
         self._base, self._bound = base, bound
         base.others.append(
-            {
-                "apiVersion": "storage.k8s.io/v1",
-                "kind": "StorageClass",
-                "metadata": {"name": _CLASS},
-                "provisioner": _DRIVER,
-                "volumeBindingMode": "WaitForFirstConsumer",
-            }
+            manifest("StorageClass", _CLASS, provisioner=_DRIVER, volumeBindingMode="WaitForFirstConsumer")
         )
         for node in base.nodes:
             name = node["metadata"]["name"]
@@ -39,14 +37,7 @@ class Volumes:
                 "topologyKeys": [ZONE],
                 "allocatable": {"count": volumes_per_node},
             }
-            base.others.append(
-                {
-                    "apiVersion": "storage.k8s.io/v1",
-                    "kind": "CSINode",
-                    "metadata": {"name": name},
-                    "spec": {"drivers": [driver]},
-                }
-            )
+            base.others.append(manifest("CSINode", name, spec={"drivers": [driver]}))
 
     def __call__(self, pods: Iterable[Manifest]) -> None:
         """Give the pods of an app their claims."""
@@ -58,39 +49,27 @@ class Volumes:
     def _claim(self, name: str) -> list[Manifest]:
         rng = self._base.rng
         size = {"storage": "10Gi"}
-        claim: Manifest = {
-            "apiVersion": "v1",
-            "kind": "PersistentVolumeClaim",
-            "metadata": {"name": name, "namespace": "default"},
-            "spec": {
-                "accessModes": ["ReadWriteOnce"],
-                "storageClassName": _CLASS,
-                "resources": {"requests": size},
-            },
-        }
+        spec = {"accessModes": ["ReadWriteOnce"], "storageClassName": _CLASS, "resources": {"requests": size}}
+        claim = manifest("PersistentVolumeClaim", name, spec=spec)
         if rng.random() >= self._bound:
             return [claim]
         claim["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
         claim["spec"]["volumeName"] = f"pv-{name}"
         claim["status"] = {"phase": "Bound"}
-        zone = {"key": ZONE, "operator": "In", "values": [rng.choice(self._base.zones)]}
-        volume = {
-            "apiVersion": "v1",
-            "kind": "PersistentVolume",
-            "metadata": {"name": f"pv-{name}"},
-            "spec": {
-                "accessModes": ["ReadWriteOnce"],
-                "capacity": size,
-                "storageClassName": _CLASS,
-                "csi": {"driver": _DRIVER, "volumeHandle": f"pv-{name}"},
-                "claimRef": {
-                    "apiVersion": "v1",
-                    "kind": "PersistentVolumeClaim",
-                    "namespace": "default",
-                    "name": name,
-                },
-                "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [zone]}]}},
+        volume_spec = {
+            "accessModes": ["ReadWriteOnce"],
+            "capacity": size,
+            "storageClassName": _CLASS,
+            "csi": {"driver": _DRIVER, "volumeHandle": f"pv-{name}"},
+            "claimRef": {
+                "apiVersion": "v1",
+                "kind": "PersistentVolumeClaim",
+                "namespace": "default",
+                "name": name,
             },
-            "status": {"phase": "Bound"},
+            "nodeAffinity": {"required": node_selector(ZONE, rng.choice(self._base.zones))},
         }
-        return [claim, volume]
+        return [
+            claim,
+            manifest("PersistentVolume", f"pv-{name}", spec=volume_spec, status={"phase": "Bound"}),
+        ]

@@ -13,6 +13,14 @@ from __future__ import annotations
 import random
 from typing import TYPE_CHECKING
 
+from .objects import (
+    gang_spec,
+    manifest,
+    node_manifest,
+    pod_manifest,
+    timestamp,
+)
+
 if TYPE_CHECKING:
     from .generated import Manifest
 
@@ -67,14 +75,8 @@ class _TreeGenerator:
 
     def _node(self, name: str, cpu: int) -> Manifest:
         rack = name.partition("-")[0]
-        labels = {"kubernetes.io/hostname": name, RACK: rack, BLOCK: self._racks[rack]}
         size = {"cpu": str(cpu), "memory": "64Gi", "pods": "110"}
-        return {
-            "apiVersion": "v1",
-            "kind": "Node",
-            "metadata": {"name": name, "labels": labels},
-            "status": {"allocatable": size, "capacity": dict(size)},
-        }
+        return node_manifest(name, {RACK: rack, BLOCK: self._racks[rack]}, size)
 
     def _divide_rack(self, rack: str) -> list[tuple[int, int]]:
         """Divide a rack's free capacity into groups of equal pods: (pods, cpu of each)."""
@@ -127,57 +129,36 @@ class _TreeGenerator:
                 item["spec"]["schedulingPolicy"] = {"gang": {"minGroupCount": min_count}}
         return objects
 
-    def _next_timestamp(self) -> str:
+    def _group(self, kind: str, version: str, name: str, parent: str | None, spec: Manifest) -> Manifest:
+        """Return a group of the tree, created a second after the previous one."""
         self._object_count += 1
-        seconds = self._object_count
-        return f"2026-01-01T{seconds // 3600:02d}:{seconds // 60 % 60:02d}:{seconds % 60:02d}Z"
+        metadata = {"creationTimestamp": timestamp(self._object_count)}
+        reference = {"workloadName": "train", "templateName": "workers" if kind == "PodGroup" else "part"}
+        spec = {
+            "workloadRef": reference,
+            **({"parentCompositePodGroupName": parent} if parent else {}),
+            **spec,
+        }
+        return manifest(kind, name, metadata, apiVersion=f"scheduling.k8s.io/{version}", spec=spec)
 
     def _composite(self, name: str, parent: str | None, key: str | None) -> Manifest:
-        return {
-            "apiVersion": "scheduling.k8s.io/v1alpha3",
-            "kind": "CompositePodGroup",
-            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._next_timestamp()},
-            "spec": {
-                "workloadRef": {"workloadName": "train", "templateName": "part"},
-                **({"parentCompositePodGroupName": parent} if parent else {}),
-                "schedulingConstraints": {"topology": [{"key": key}] if key else []},
-            },
-        }
+        spec = {"schedulingConstraints": {"topology": [{"key": key}] if key else []}}
+        return self._group("CompositePodGroup", "v1alpha3", name, parent, spec)
 
     def _pod_group(self, name: str, parent: str, pods: int, cpu: int) -> list[Manifest]:
         rng = self._rng
         min_count = pods if rng.random() < 0.8 else max(1, pods - 1)
         key = RACK if rng.random() < 0.85 else None
-        group: Manifest = {
-            "apiVersion": "scheduling.k8s.io/v1beta1",
-            "kind": "PodGroup",
-            "metadata": {"name": name, "namespace": "default", "creationTimestamp": self._next_timestamp()},
-            "spec": {
-                "workloadRef": {"workloadName": "train", "templateName": "workers"},
-                "parentCompositePodGroupName": parent,
-                "schedulingPolicy": {"gang": {"minCount": min_count}},
-                "schedulingConstraints": {"topology": [{"key": key}] if key else []},
-            },
-        }
+        group = self._group("PodGroup", "v1beta1", name, parent, gang_spec(key, minCount=min_count))
         return [group, *(_pod(f"{name}-{k}", cpu, group=name) for k in range(pods))]
 
 
 def _pod(name: str, cpu: int, *, node: str = "", group: str = "") -> Manifest:
-    requests = {"cpu": str(cpu), "memory": "1Gi"}
-    spec: Manifest = {
-        "priority": 1000,
-        "containers": [
-            {"name": "main", "image": "registry.example/train:1", "resources": {"requests": requests}}
-        ],
-    }
+    resources = {"requests": {"cpu": str(cpu), "memory": "1Gi"}}
+    pod = pod_manifest(name, {}, resources, "registry.example/train:1", priority=1000)
     if node:
-        spec["nodeName"] = node
+        pod["spec"]["nodeName"] = node
+        pod["status"]["phase"] = "Running"
     if group:
-        spec["schedulingGroup"] = {"podGroupName": group}
-    return {
-        "apiVersion": "v1",
-        "kind": "Pod",
-        "metadata": {"name": name, "namespace": "default"},
-        "spec": spec,
-        "status": {"phase": "Running" if node else "Pending"},
-    }
+        pod["spec"]["schedulingGroup"] = {"podGroupName": group}
+    return pod

@@ -18,8 +18,8 @@ The trace leaves some details open, which are decided here:
 """
 
 import random
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -28,7 +28,14 @@ from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
-from ..generators.device_objects import device_claim, device_class, resource_slice
+from ..generators.objects import (
+    device_claim,
+    device_class,
+    node_manifest,
+    node_selector,
+    pod_manifest,
+    resource_slice,
+)
 from ..manifests import snapshot_of
 from ..parsing.files import read_file
 from ..parsing.rows import CsvRow, rows_of
@@ -140,15 +147,7 @@ class _Node:
         allocatable = {"cpu": f"{self.cpu_milli}m", "memory": f"{self.memory_mib}Mi", "pods": _POD_SLOTS}
         if self.gpus and options.gpus == "summed":
             allocatable[GPU_MILLI] = str(WHOLE_GPU * self.gpus)
-        labels = {"kubernetes.io/hostname": self.name}
-        if self.model:
-            labels[MODEL_LABEL] = self.model
-        yield {
-            "apiVersion": "v1",
-            "kind": "Node",
-            "metadata": {"name": self.name, "labels": labels},
-            "status": {"allocatable": allocatable, "capacity": dict(allocatable)},
-        }
+        yield node_manifest(self.name, {MODEL_LABEL: self.model} if self.model else {}, allocatable)
         if self.gpus and options.gpus == "devices":
             cards = [self._device(k) for k in range(self.gpus)]
             yield resource_slice(f"{self.name}-gpus", self.name, DRIVER, devices=cards)
@@ -192,44 +191,27 @@ class _Pod:
 
     def repeated(self, time: int) -> "_Pod":
         """Return the pod for the list's first copy (0), its second (1), and so on."""
-        if not time:
-            return self
-        name = f"{self.name}-{time + 1}"
-        return _Pod(name, self.cpu_milli, self.memory_mib, self.gpus, self.gpu_milli, self.models, self.qos)
+        return replace(self, name=f"{self.name}-{time + 1}") if time else self
 
     def objects(self, options: OpenbOptions) -> Iterator[Manifest]:
-        requests = {"cpu": f"{self.cpu_milli}m", "memory": f"{self.memory_mib}Mi"}
-        container: Manifest = {"name": "main", "image": "openb", "resources": {"requests": requests}}
-        spec: Manifest = {
-            "priority": PRIORITY_OF_QOS.get(self.qos, 0) if options.qos else 0,
-            "containers": [container],
-        }
+        resources: Manifest = {"requests": {"cpu": f"{self.cpu_milli}m", "memory": f"{self.memory_mib}Mi"}}
+        priority = PRIORITY_OF_QOS.get(self.qos, 0) if options.qos else 0
+        metadata = {"annotations": {"openb.example.com/qos": self.qos}}
+        pod = pod_manifest(self.name, metadata, resources, "openb", priority=priority)
         if self.gpus and options.gpus == "summed":
-            amount = str(self.gpus * self.gpu_milli)
-            # an extended resource cannot be overcommitted: its limit is its request
-            container["resources"] = {
-                "requests": {**requests, GPU_MILLI: amount},
-                "limits": {GPU_MILLI: amount},
-            }
+            resources["limits"] = {GPU_MILLI: str(self.gpus * self.gpu_milli)}
+            resources["requests"] |= resources["limits"]
             if self.models:
-                spec["affinity"] = _one_of(self.models)
+                nodes = node_selector(MODEL_LABEL, *self.models)
+                pod["spec"]["affinity"] = {
+                    "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": nodes}
+                }
         elif self.gpus:
             claim = f"{self.name}-gpu"
-            container["resources"]["claims"] = [{"name": "gpu"}]
-            spec["resourceClaims"] = [{"name": "gpu", "resourceClaimName": claim}]
+            resources["claims"] = [{"name": "gpu"}]
+            pod["spec"]["resourceClaims"] = [{"name": "gpu", "resourceClaimName": claim}]
             yield self._claim(claim)
-        yield {
-            "apiVersion": "v1",
-            "kind": "Pod",
-            # not a label: pods with different labels are different to a scheduler
-            "metadata": {
-                "name": self.name,
-                "namespace": "default",
-                "annotations": {"openb.example.com/qos": self.qos},
-            },
-            "spec": spec,
-            "status": {"phase": "Pending"},
-        }
+        yield pod
 
     def _claim(self, name: str) -> Manifest:
         request: Manifest = {
@@ -246,9 +228,3 @@ class _Pod:
 
 def _cel_text(text: str) -> str:
     return text.replace("\\", "\\\\").replace('"', '\\"')
-
-
-def _one_of(models: Sequence[str]) -> Manifest:
-    requirement = {"key": MODEL_LABEL, "operator": "In", "values": list(models)}
-    terms = {"nodeSelectorTerms": [{"matchExpressions": [requirement]}]}
-    return {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}

@@ -6,6 +6,9 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.kubernetes.annotations import BIND_COMPLETED
 from ..base_round import HOSTNAME, ZONE, Manifest
+from ..objects import (
+    node_selector,
+)
 from .model import GPU_GIB, Node, Workload
 
 if TYPE_CHECKING:
@@ -102,5 +105,4 @@ def _allocate(objects: ObjectList, workload: Workload, node: Node) -> Manifest:
 
 
 def _same_domain(node: Node, key: str) -> Manifest:
-    requirement = {"key": key, "operator": "In", "values": [node.labels[key]]}
-    return {"nodeSelectorTerms": [{"matchExpressions": [requirement]}]}
+    return node_selector(key, node.labels[key])

@@ -7,11 +7,16 @@ from uuid import NAMESPACE_URL, uuid5
 from ....models.kubernetes.annotations import BIND_COMPLETED
 from ....models.kubernetes.kinds import KINDS
 from ..base_round import HOSTNAME, ZONE, Manifest
-from ..device_objects import device_class
 from ..devices import card_slices
+from ..objects import (
+    allocated_status,
+    device_class,
+    gang_spec,
+    node_selector,
+)
 from ..racks import DRIVER, RACK
 from .layout import DISKS_PER_NODE, PRIORITIES, App, ClusterLayout, Node, Replica
-from .pod_spec import class_name, node_term, pod_spec, selector
+from .pod_spec import class_name, pod_spec, selector
 
 _DISK_DRIVER: Final = "disk.csi.example.com"
 
@@ -148,11 +153,7 @@ def _status(app: App, replica: Replica, time: str) -> Manifest:
 
 def _gang(app: App) -> Iterator[Manifest]:
     def group(kind: str, name: str, key: str, gang: Manifest) -> Manifest:
-        spec = {
-            "schedulingPolicy": {"gang": gang},
-            "schedulingConstraints": {"topology": [{"key": key}]},
-            "priorityClassName": class_name(app),
-        }
+        spec = gang_spec(key, **gang) | {"priorityClassName": class_name(app)}
         return _object(kind, name, app.namespace, spec=spec)
 
     leaf = group("PodGroup", app.name, RACK, {"minCount": len(app.replicas)})
@@ -200,7 +201,7 @@ def _attach_disk(pod: Manifest, node: Node | None) -> Iterator[Manifest]:
         spec["capacity"] = spec.pop("resources")["requests"]
         spec["csi"] = {"driver": _DISK_DRIVER, "volumeHandle": name}
         spec["claimRef"] = {"name": name, "namespace": namespace}
-        spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [node_term(ZONE, node.zone)]}}
+        spec["nodeAffinity"] = {"required": node_selector(ZONE, node.zone)}
         yield _object("PersistentVolume", name, spec=spec, status={"phase": "Bound"})
     yield claim
 
@@ -229,9 +230,6 @@ def _attach_gpus(pod: Manifest, app: App, replica: Replica, sharing: str) -> Man
         if sharing == "shared":
             result |= {"shareID": str(uuid5(NAMESPACE_URL, name)), "consumedCapacity": {"milli": "1000"}}
         results = [{**result, "device": f"card-{replica.first_gpu + k}"} for k in range(app.gpus)]
-        node_selector = {"nodeSelectorTerms": [node_term("metadata.name", node)]}
-        claim["status"] = {
-            "allocation": {"devices": {"results": results}, "nodeSelector": node_selector},
-            "reservedFor": [{"resource": "pods", "name": name, "uid": pod["metadata"]["uid"]}],
-        }
+        nodes = node_selector("metadata.name", node)
+        claim["status"] = allocated_status(results, nodes, name, pod["metadata"]["uid"])
     return claim

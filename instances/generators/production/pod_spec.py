@@ -4,6 +4,9 @@ from collections.abc import Iterator
 from typing import Final
 
 from ..base_round import HOSTNAME, ZONE, Manifest
+from ..objects import (
+    node_selector,
+)
 from .layout import HOST_SKEW, ZONES, App
 
 _REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -13,12 +16,6 @@ _PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 def selector(app: App) -> Manifest:
     """Return the label selector for a workload's pods."""
     return {"matchLabels": {"app": app.name}}
-
-
-def node_term(key: str, *values: str) -> Manifest:
-    """Return a node selector term for a label or for `metadata.name`."""
-    match = "matchFields" if key == "metadata.name" else "matchExpressions"
-    return {match: [{"key": key, "operator": "In", "values": list(values)}]}
 
 
 def class_name(app: App) -> str:
@@ -85,6 +82,7 @@ def _affinities(app: App) -> Iterator[tuple[str, str, object]]:
         term = {"topologyKey": ZONE, "labelSelector": selector(partner), "namespaces": [partner.namespace]}
         yield "podAffinity", _REQUIRED, [term]
     if app.zones != ZONES:
-        yield "nodeAffinity", _REQUIRED, {"nodeSelectorTerms": [node_term(ZONE, *app.zones)]}
+        yield "nodeAffinity", _REQUIRED, node_selector(ZONE, *app.zones)
     if "soft-node-affinity" in app.features:
-        yield "nodeAffinity", _PREFERRED, [{"weight": 50, "preference": node_term("pool", "large")}]
+        [term] = node_selector("pool", "large")["nodeSelectorTerms"]
+        yield "nodeAffinity", _PREFERRED, [{"weight": 50, "preference": term}]
