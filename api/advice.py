@@ -42,30 +42,12 @@ class Advice(Result, Generic[Document]):
 
     def report(self, view: View = EVERYTHING) -> RenderableType:
         """Return the report of the command."""
-        answer: Any = self.answer
-        if isinstance(answer, Consolidation):
-            from ..reports.changes.consolidation import consolidation_report
+        from ..reports.diagnosis.suggest import suggest_report
+        from ..reports.html.changes import change_report
 
-            return consolidation_report(answer)
-        if isinstance(answer, Drain):
-            from ..reports.changes.drain import drain_report
-
-            return drain_report(answer)
-        if isinstance(answer, Rebalance):
-            from ..reports.changes.rebalance import rebalance_report
-
-            return rebalance_report(answer, view)
-        if isinstance(answer, Provision):
-            from ..reports.changes.provision import provision_report
-
-            return provision_report(answer)
-        if isinstance(answer, SuggestDocument):
-            from ..reports.diagnosis.suggest import suggest_report
-
-            return suggest_report(answer)
-        from ..reports.rounds.what_if import what_if_report
-
-        return what_if_report(answer, view)
+        if isinstance(self.answer, SuggestDocument):
+            return suggest_report(self.answer)
+        return change_report(self.answer, view)
 
     def to_frame(self) -> Frame:
         """Return a data frame with a row for each move, node group, step or affected pod."""

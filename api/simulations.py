@@ -15,7 +15,7 @@ from ..instances.scenarios.loader import load_scenario
 from ..models.conditions import general_causes
 from ..models.ecosystem.rules import UnmodelledRules, cause_of
 from ..models.errors import KubestowError
-from ..models.inputs.scenario import Arrivals, Put, Scenario
+from ..models.inputs.scenario import SECOND, Arrivals, Put, Scenario
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.features import FeatureGates
 from ..models.lifecycle.owners import owner_key
@@ -23,7 +23,7 @@ from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import VerdictCondition, versioned
 from ..models.progress import ProgressListener, ignore_progress
 from ..reports.files.document import as_json
-from ..reports.simulation import SimulationProgress
+from ..reports.terminal.progress import ProgressReport
 from ..simulation import prometheus
 from ..simulation.engine import Simulation
 from ..simulation.greedy import GreedyScheduler
@@ -143,9 +143,10 @@ def _run(
     if not show_progress:
         run.run()
         return run
-    progress = SimulationProgress(sys.stderr, name, scenario.duration / 1e9)  # nanoseconds to seconds
-    run.run(progress)
-    progress.close()
+    phase, end = f"simulating {name}: seconds", scenario.duration // SECOND
+    with ProgressReport(sys.stderr) as progress:
+        progress.watch(phase, 0, end)
+        run.run(lambda now: progress.watch(phase, int(now), end))
     return run
 
 

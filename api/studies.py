@@ -9,7 +9,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Unpack
 
 from ..models.errors import KubestowError
-from ..models.results.study_run import StudySession
 from .arguments import require_list
 from .clusters import Cluster, cluster_from, weighted
 from .notes import with_notes_and_conditions
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..models.results.study import StudiedInstance
+    from ..models.results.study_run import StudySession
     from ..solver.options import SolveOptions
     from ..studies.external import ExternalScheduler, SchedulerFunction
     from .clusters import Instance
@@ -164,4 +164,4 @@ def run_into(
 
     with nullcontext(pace.RunCounter()) if quiet else StudyProgress(sys.stderr) as listener:
         done = session.run_study(file, folder, options, listener, interrupted, **storage_options)
-    return StudySession(folder=folder, **done._asdict())
+    return done.model_copy(update={"folder": folder})  # as the user wrote it

@@ -128,10 +128,10 @@ def progress_display() -> Iterator[Listener]:
     Listener
         Receives the progress of loading, greedy and the solver.
     """
-    from ..reports.terminal.progress import ProgressReport, SilentListener
+    from ..reports.terminal.progress import Listener, ProgressReport
 
     if is_quiet():
-        yield SilentListener()
+        yield Listener()
     elif is_verbose():
         from ..reports.terminal.verbose_log import VerboseLogger
 

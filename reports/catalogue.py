@@ -32,15 +32,11 @@ def list_report(
     )
 
 
-def scenario_report(entry: Mapping[str, Any]) -> RenderableType:
+def scenario_report(entry: Mapping[str, Any], *details: RenderableType) -> RenderableType:
     """Describe one scenario."""
-    return Group(
-        Text.assemble((entry["name"], "bold"), ": ", entry["title"]),
-        Text(""),
-        Text(entry["story"]),
-        Text(""),
-        Text(f"source: {entry['source']}", style="dim"),
-    )
+    title = Text.assemble((entry["name"], "bold"), ": ", entry["title"])
+    source = Text(f"source: {entry['source']}", style="dim")
+    return Group(title, Text(""), Text(entry["story"]), *details, Text(""), source)
 
 
 def story_report(entry: Mapping[str, Any]) -> RenderableType:
@@ -50,15 +46,8 @@ def story_report(entry: Mapping[str, Any]) -> RenderableType:
         for scheduler in ("greedy", "optimal")
     ]
     columns = ("scheduler", "scheduled", "evictions", "violations", "fallbacks", "")
-    return Group(
-        Text.assemble((entry["name"], "bold"), ": ", entry["title"]),
-        Text(""),
-        Text(entry["story"]),
-        *section("Expected result", columns, rows, right_aligned=(1, 2, 3, 4)),
-        *_version_hint(entry["kubeVersion"]),
-        Text(""),
-        Text(f"source: {entry['source']}", style="dim"),
-    )
+    expected = section("Expected result", columns, rows, right_aligned=(1, 2, 3, 4))
+    return scenario_report(entry, *expected, *_version_hint(entry["kubeVersion"]))
 
 
 def _version_hint(version: str) -> list[RenderableType]:

@@ -1,23 +1,18 @@
-"""The report and progress display of `kubestow simulate`."""
+"""The report of `kubestow simulate`."""
 
-import time
 from collections.abc import Callable, Mapping
-from typing import IO, Any, Final
+from typing import Any, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from .terminal.output import console, section
+from .terminal.output import section
 from .terminal.page import Details
 from .terminal.text import count, truncate
 
 _MAX_NOTES: Final = 10
 """The number of notes that are shown if the report is too long for all of them."""
 
-# Seconds before the first progress line, and between two lines on a terminal and in other output.
-_INITIAL_DELAY: Final = 2.0
-_TERMINAL_INTERVAL: Final = 0.5
-_PLAIN_INTERVAL: Final = 10.0
 
 _ROWS: Final[tuple[tuple[str, Callable[[Mapping[str, Any]], Any]], ...]] = (
     ("pods created", lambda run: run["pods"]["created"]),
@@ -73,41 +68,3 @@ def _outcome(run: Mapping[str, Any]) -> str:
         f"{count(pods['scheduled'], 'pod')} scheduled, {pods['waiting']} pending at the end, "
         f"{count(run['evictions'], 'eviction')}"
     )
-
-
-class SimulationProgress:
-    """Shows the progress of a long run.
-
-    Parameters
-    ----------
-    file : text stream
-        Usually stderr.
-    name : str
-        The name of the run.
-    end : float
-        The run's duration in virtual seconds.
-    """
-
-    def __init__(self, file: IO[str], name: str, end: float) -> None:
-        self._console = console(file)
-        self._name = name
-        self._end = end
-        self._start = time.monotonic()
-        self._next_update = self._start + _INITIAL_DELAY
-
-    def __call__(self, now: float) -> None:
-        """Record the virtual time."""
-        wall_time = time.monotonic()
-        if wall_time < self._next_update:
-            return
-        terminal = self._console.is_terminal
-        self._next_update = wall_time + (_TERMINAL_INTERVAL if terminal else _PLAIN_INTERVAL)
-        share = min(1.0, now / self._end) if self._end else 1.0
-        seconds = wall_time - self._start
-        line = f"{seconds:.0f} s  {self._name}: {now:.0f} of {self._end:.0f} s simulated ({share:.0%})"
-        self._console.print(Text(line), end="\r" if terminal else "\n")
-
-    def close(self) -> None:
-        """Clear the live line."""
-        if self._console.is_terminal and self._next_update > self._start + _INITIAL_DELAY:
-            self._console.print(Text(" " * 70), end="\r")

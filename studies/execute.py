@@ -7,11 +7,12 @@ runs in worker processes, and returns `Lost` for a run whose process died.
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import TYPE_CHECKING
 
 from ..models.errors import KubestowError
 from ..models.results.study import ERROR
 from ..models.results.study_row import conditions_in
+from ..models.results.study_run import StudySession
 from ..solver.engines.base import Lost
 from ..solver.engines.engine import engine_for
 from .rows import failed
@@ -19,58 +20,24 @@ from .rows import failed
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
 
-    from ..models.plan_model import VerdictCondition
     from ..solver.engines.base import Work
     from ..solver.options import SolveOptions
     from .folder import StudyWriter
+    from .pace import RunCounter
     from .plan import Run
     from .rows import Solved
-
-
-class Listener(Protocol):
-    """Receives the progress of a study."""
-
-    def begin(self, total: int, before: int) -> None:
-        """Receive the total number of runs and the number already finished."""
-
-    def started(self, run: Run) -> None:
-        """Receive the start of a run."""
-
-    def finished(self, run: Run, solved: Solved) -> None:
-        """Receive a finished and saved run."""
-
-
-class Executed(NamedTuple):
-    """The run counts of a session, which is one invocation of `study --into`.
-
-    Attributes
-    ----------
-    total, before, now : int
-        All runs, those finished before this session, and those finished in it.
-    failed : int
-        Finished runs that ended with an error.
-    interrupted : bool
-        Whether runs are left because of Ctrl-C.
-    """
-
-    total: int
-    before: int
-    now: int
-    failed: int
-    interrupted: bool
-    conditions: tuple[VerdictCondition, ...] = ()
 
 
 def execute(
     folder: StudyWriter,
     runs: Sequence[Run],
     options: SolveOptions,
-    listener: Listener,
+    listener: RunCounter,
     work: Work,
     stopped: Callable[[], bool] = lambda: False,
     *,
     retry_errors: bool = False,
-) -> Executed:
+) -> StudySession:
     """Execute the runs that the folder lacks.
 
     Parameters
@@ -130,7 +97,8 @@ def execute(
     planned = {run.id for run in runs}
     stored = folder.rows()
     failures = sum(rows[0].status == ERROR for run, rows in stored.items() if run in planned)
-    return Executed(
+    return StudySession(
+        folder=str(folder.path),
         total=len(runs),
         before=previously_done,
         now=completed,

@@ -35,19 +35,19 @@ class RunCounter:
     _start: float = 0.0
 
     def begin(self, total: int, before: int) -> None:
-        """See `execute.Listener`."""
+        """Receive the total number of runs and the number already finished."""
         self.total = total
         self.before = before
         self.now = 0
         self._start = self.clock()
 
     def started(self, run: Run) -> None:
-        """See `execute.Listener`."""
+        """Receive the start of a run."""
         free = next(number for number in range(1, len(self.workers) + 2) if number not in self.workers)
         self.workers[free] = run, self.clock()
 
     def finished(self, run: Run, solved: Solved) -> None:
-        """See `execute.Listener`."""
+        """Receive a finished and saved run."""
         self.now += 1
         for number, (other, _) in list(self.workers.items()):
             if other.id == run.id:

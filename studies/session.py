@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..solver.api import load_solver
-from .execute import Executed, execute
+from .execute import execute
 from .folder import uses_release_detection, writing
 from .plan import plan_of
 from .reading import read_study
@@ -17,8 +17,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from ..models.inputs.study_file import StudyFile
+    from ..models.results.study_run import StudySession
     from ..solver.options import SolveOptions
-    from .execute import Listener
+    from .pace import RunCounter
     from .parts import Format
 
 
@@ -26,13 +27,13 @@ def run_study(
     path: str | Path,
     into: str | Path,
     options: SolveOptions,
-    listener: Listener,
+    listener: RunCounter,
     stopped: Callable[[], bool] = lambda: False,
     *,
     form: Format = "parquet",
     resume: bool = False,
     retry_errors: bool = False,
-) -> Executed:
+) -> StudySession:
     """Execute the study's runs that the folder lacks.
 
     Parameters

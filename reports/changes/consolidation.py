@@ -10,27 +10,28 @@ from rich.text import Text
 from ...models.results.consolidation import Consolidation, ConsolidationPlan
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.text import count, proven_text
+from ..terminal.text import count
+from ..terminal.tiers import tiers_section
 from ..terminal.workloads import PodNames
 from .execution import execution_lines
 from .provision import format_amount, format_tier_value, proof_status
-from .rebalance import protected_section
+from .rebalance import move_sections, protected_section, unmovable_section
 
 
 def consolidation_report(answer: Consolidation) -> RenderableType:
     """Return the headline, added and removed nodes, tiers, moves and newly scheduled pods."""
     plan = answer.optimal
+    baseline = ("one node at a time", answer.heuristic.tiers)
     return Group(
         Text.assemble((answer.instance, "bold"), ": nodes to buy and to remove"),
         Text(f"  {_headline(answer)}", style="bold"),
         Text(f"  {_step_summary(plan)}"),
         *_new_nodes(plan),
         *_removed_nodes(plan),
-        *_tiers(answer),
-        *_moves(plan),
-        *_bindings(plan),
+        *tiers_section(plan.tiers, format_tier_value, baseline, proof_heading="proof"),
+        *move_sections(plan),
         *section("Unscheduled pods", ("pod",), [(pod,) for pod in answer.waiting], plural_noun="pods"),
-        *_unmovable(answer),
+        *unmovable_section(answer),
         *protected_section(answer.protected),
         *assumptions_section(answer.assumptions),
         *execution_lines(answer),
@@ -83,33 +84,3 @@ def _removed_nodes(plan: ConsolidationPlan) -> list[RenderableType]:
     return section(
         "Nodes to remove", ("node", "group", "zone", "price"), rows, right_aligned=(3,), plural_noun="nodes"
     )
-
-
-def _tiers(answer: Consolidation) -> list[RenderableType]:
-    rows = [
-        (
-            tier.name,
-            format_tier_value(tier, tier.value),
-            "-" if tier.bound is None else format_tier_value(tier, tier.bound),
-            format_tier_value(baseline, baseline.value),
-            proven_text(tier.proof) if tier.proven else "",
-        )
-        for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
-    ]
-    columns = ("tier", "value", "bound", "one node at a time", "proof")
-    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2, 3))
-
-
-def _moves(plan: ConsolidationPlan) -> list[RenderableType]:
-    rows = [(move.pod, move.source, move.target) for move in plan.moves]
-    return section("Moves", ("pod", "from", "to"), rows, plural_noun="moves")
-
-
-def _bindings(plan: ConsolidationPlan) -> list[RenderableType]:
-    rows = [(each.pod, each.node) for each in plan.bindings]
-    return section("Newly scheduled pods", ("pod", "node"), rows, plural_noun="pods")
-
-
-def _unmovable(answer: Consolidation) -> list[RenderableType]:
-    rows = [(each.pod, each.node, each.reason) for each in answer.unmovable]
-    return section("Unmovable pods", ("pod", "node", "reason"), rows, plural_noun="pods")

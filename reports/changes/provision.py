@@ -14,7 +14,8 @@ from rich.text import Text
 from ...models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
-from ..terminal.text import count, listed, proven_text
+from ..terminal.text import count, listed
+from ..terminal.tiers import tiers_section
 from ..terminal.workloads import PodNames
 
 
@@ -92,7 +93,7 @@ def proof_status(tiers: tuple[PurchaseTier, ...]) -> str:
             if tier.bound is None:
                 return f"not proven (no bound on {tier.name} yet)"
             limit = "most" if tier.sense == "max" else "least"
-            return f"not proven: {tier.name} at {limit} {format_tier_value(tier, tier.bound)}"
+            return f"not proven: {tier.name} at {limit} {format_tier_value(tier.name, tier.bound)}"
     return "proven optimal"
 
 
@@ -135,17 +136,8 @@ def _new_node_table(answer: Provision) -> list[RenderableType]:
 
 
 def _tiers(answer: Provision) -> list[RenderableType]:
-    rows = [
-        (
-            tier.name,
-            format_tier_value(tier, tier.value),
-            "-" if tier.bound is None else format_tier_value(tier, tier.bound),
-            proven_text(tier.proof) if tier.proven else "",
-        )
-        for tier in answer.tiers
-    ]
     title = f"Tiers{' with steering' if answer.needs_steering else ''}, most important first"
-    return section(title, ("tier", "value", "bound", "proof"), rows, right_aligned=(1, 2))
+    return tiers_section(answer.tiers, format_tier_value, title=title, proof_heading="proof")
 
 
 def _baseline_table(answer: Provision) -> list[RenderableType]:
@@ -182,9 +174,9 @@ def _rejections(answer: Provision) -> list[RenderableType]:
     return section("Why no offer helps them", ("pods", "offers", "reason"), rows, plural_noun="reasons")
 
 
-def format_tier_value(tier: PurchaseTier, value: float) -> str:
+def format_tier_value(tier: str, value: float) -> str:
     """Format a tier's value or bound: a price with decimals, anything else as an integer."""
-    return format_amount(value) if tier.name == "price" else f"{value:.0f}"
+    return format_amount(value) if tier == "price" else f"{value:.0f}"
 
 
 def format_amount(price: float) -> str:

@@ -8,16 +8,18 @@ order; each has a value, and may have a bound on the best possible value.
 from collections import Counter
 from collections.abc import Iterable
 from decimal import Decimal
+from functools import partial
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models import tiers
-from ...models.plan import Tier
+from ...models.results.consolidation import Consolidation, ConsolidationPlan
 from ...models.results.rebalance import FrontPoint, Protected, Rebalance, Rebalancing
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.text import count, proven_text
+from ..terminal.tiers import tiers_section
 from ..terminal.view import EVERYTHING, View
 from .execution import execution_lines
 
@@ -38,8 +40,7 @@ def rebalance_report(answer: Rebalance, view: View = EVERYTHING) -> RenderableTy
         *view.filter_note,
         *_tiers(answer),
         *_front(answer),
-        *_moves(answer.optimal, view),
-        *_bindings(answer.optimal, view),
+        *move_sections(answer.optimal, view),
         *_freed(answer, view),
         *_unmovable(answer, view),
         *protected_section(answer.protected),
@@ -77,34 +78,24 @@ def _headline(answer: Rebalance) -> list[RenderableType]:
 
 def _unproven_text(answer: Rebalance) -> str:
     tier = next(tier for tier in answer.optimal.tiers if not tier.proven)
-    value = _format_tier_value(answer, tier, tier.value)
+    value = _format_tier_value(answer, tier.name, tier.value)
     if tier.bound is None:
         return f"not proven: {tier.name} is {value}, with no bound yet"
     side = "at most" if tier.sense == "max" else "at least"
-    return f"not proven: {tier.name} is {value}, {side} {_format_tier_value(answer, tier, tier.bound)}"
+    return f"not proven: {tier.name} is {value}, {side} {_format_tier_value(answer, tier.name, tier.bound)}"
 
 
-def _format_tier_value(answer: Rebalance, tier: Tier, value: int) -> str:
+def _format_tier_value(answer: Rebalance, tier: str, value: float) -> str:
     """Format a tier's value or bound. Prices are stored as multiples of the answer's `price_unit`."""
-    if tier.name == tiers.PRICE and answer.price_unit is not None:
-        return str(value * Decimal(answer.price_unit))
+    if tier == tiers.PRICE and answer.price_unit is not None:
+        return str(Decimal(value) * Decimal(answer.price_unit))
     return str(value)
 
 
 def _tiers(answer: Rebalance) -> list[RenderableType]:
-    rows: list[tuple[str | Text, ...]] = [
-        (
-            tier.name,
-            _format_tier_value(answer, tier, tier.value),
-            "" if tier.bound is None else _format_tier_value(answer, tier, tier.bound),
-            _format_tier_value(answer, baseline, baseline.value),
-            Text(proven_text(tier.proof), style="green") if tier.proven else "",
-        )
-        for tier, baseline in zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
-        if tier.value or baseline.value or tier.bound or tier.sense == "max"
-    ]
-    columns = ("tier", "value", "bound", answer.rule, "")  # `rule` is the name of the baseline
-    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2, 3), plural_noun="tiers")
+    pairs = zip(answer.optimal.tiers, answer.heuristic.tiers, strict=True)
+    shown = [tier for tier, other in pairs if tier.value or other.value or tier.bound or tier.sense == "max"]
+    return tiers_section(shown, partial(_format_tier_value, answer), (answer.rule, answer.heuristic.tiers))
 
 
 def _front(answer: Rebalance) -> list[RenderableType]:
@@ -139,8 +130,8 @@ def _value_and_bound_cells(answer: Rebalance, point: FrontPoint, names: list[str
     cells = []
     for tier in point.tiers:
         if tier.name in names:
-            bound = "" if tier.bound is None else _format_tier_value(answer, tier, tier.bound)
-            cells += [_format_tier_value(answer, tier, tier.value), bound]
+            bound = "" if tier.bound is None else _format_tier_value(answer, tier.name, tier.bound)
+            cells += [_format_tier_value(answer, tier.name, tier.value), bound]
     return cells
 
 
@@ -150,25 +141,14 @@ def _proof_cell(point: FrontPoint) -> Text:
     return Text(proven_text(weakest), style="green") if point.proven else Text("")
 
 
-def _moves(best: Rebalancing, view: View) -> list[RenderableType]:
-    moves = [move for move in best.moves if view.shows(move.pod)]
-    rows = [
-        (move.pod, *view.pod_cells(move.pod), move.source, move.target, *view.node_cells(move.target))
-        for move in moves
+def move_sections(plan: Rebalancing | ConsolidationPlan, view: View = EVERYTHING) -> list[RenderableType]:
+    """Return the tables of a plan's moves and of the pending pods that it places."""
+    moves = [(move.pod, move.source, move.target) for move in plan.moves]
+    bindings = [(each.pod, each.node) for each in plan.bindings]
+    return [
+        *view.table("Moves", ("pod", "from", "to"), moves, "moves", nodes=(2,)),
+        *view.table("Newly scheduled pods", ("pod", "node"), bindings, nodes=(1,)),
     ]
-    columns = ("pod", *view.pod_columns, "from", "to", *view.node_columns)
-    return section("Moves", columns, rows, right_aligned=view.numeric_columns, plural_noun="moves")
-
-
-def _bindings(best: Rebalancing, view: View) -> list[RenderableType]:
-    bindings = [each for each in best.bindings if view.shows(each.pod)]
-    rows = [
-        (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node)) for each in bindings
-    ]
-    columns = ("pod", *view.pod_columns, "node", *view.node_columns)
-    return section(
-        "Newly scheduled pods", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods"
-    )
 
 
 def _freed(answer: Rebalance, view: View) -> list[RenderableType]:
@@ -182,10 +162,10 @@ def _unmovable(answer: Rebalance, view: View) -> list[RenderableType]:
     reasons = Counter(each.reason for each in answer.unmovable)
     if not view.wide:
         return [Text(f"{count(number, 'pod')} may not move: {reason}") for reason, number in reasons.items()]
-    pods = [each for each in answer.unmovable if view.shows(each.pod)]
-    rows = [
-        (each.pod, *view.pod_cells(each.pod), each.node, *view.node_cells(each.node), each.reason)
-        for each in pods
-    ]
-    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "reason")
-    return section("Unmovable pods", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods")
+    return unmovable_section(answer, view)
+
+
+def unmovable_section(answer: Rebalance | Consolidation, view: View = EVERYTHING) -> list[RenderableType]:
+    """Return the table of the pods that may not move."""
+    rows = [(each.pod, each.node, each.reason) for each in answer.unmovable]
+    return view.table("Unmovable pods", ("pod", "node", "reason"), rows, nodes=(1,))

@@ -12,8 +12,6 @@ from rich.text import Text
 from ...framework.hints.verdicts import EventVerdict, Verdict
 from ...models.inputs.recordings import HintCase
 from ...models.kubernetes.meta import KubeObject
-from ..terminal.output import section
-from ..terminal.section import RowGroup
 from ..terminal.text import count
 from ..terminal.view import EVERYTHING, View
 
@@ -21,32 +19,17 @@ from ..terminal.view import EVERYTHING, View
 def hints_report(verdicts: Sequence[tuple[HintCase, Verdict]], view: View = EVERYTHING) -> RenderableType:
     """Return the report of `kubestow hints`: a row for each case."""
     requeued = sum(verdict.queue for _, verdict in verdicts)
-    shown = [(case, verdict) for case, verdict in verdicts if view.shows(case.pod.key)]
-    rows: list[tuple[RenderableType, ...]] = [
-        (
-            case.name,
-            case.pod.key,
-            *view.pod_cells(case.pod.key),
-            case.plugin,
-            _change(case),
-            Text("requeued", style="green") if verdict.queue else Text("skipped", style="dim"),
-            _verdict_reason(verdict),
-        )
-        for case, verdict in shown
-    ]
-    columns = ("case", "pod", *view.pod_columns, "rejected by", "change", "result", "because")
-    blanks = ("",) * len(("pod", *view.pod_columns))
-    row_groups = [
-        RowGroup(
-            [case.name],
-            (*blanks, case.plugin, "", "requeued" if verdict.queue else "skipped", _verdict_reason(verdict)),
-        )
-        for case, verdict in shown
-    ]
+    rows, kinds = [], []
+    for case, verdict in verdicts:
+        result = Text("requeued", style="green") if verdict.queue else Text("skipped", style="dim")
+        reason = _verdict_reason(verdict)
+        rows.append((case.name, case.pod.key, case.plugin, _change(case), result, reason))
+        kinds.append((case.plugin, "", result.plain, reason))
+    columns = ("case", "pod", "rejected by", "change", "result", "because")
     return Group(
         Text(f"{count(len(verdicts), 'case')}: {requeued} requeued, {len(verdicts) - requeued} skipped"),
         *view.filter_note,
-        *section("Cases", columns, rows, plural_noun="cases", row_groups=row_groups, noun="case"),
+        *view.table("Cases", columns, rows, "cases", kinds=kinds),
     )
 
 

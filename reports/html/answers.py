@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Group
 
-from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import next_command
 from ..rounds.comparison import comparison_conclusion, running_section
 from ..rounds.conditions import condition_text
 from ..rounds.plan import inadmissible_text, summary, verdict, without_violations_lines
 from ..rounds.upgrade import upgrade_conclusion
 from ..terminal.text import listed, without_node_counts
+from ..terminal.tiers import is_trivial
 from ..terminal.workloads import by_workload
 from .tables import Table, blocks
 
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ...models.pending import PendingCause
-    from ...models.plan import CompositePlacement, Placement, Plan, Tier, Upgrade
+    from ...models.plan import CompositePlacement, Placement, Plan, Upgrade
     from .reading import Rounds
 
 
@@ -120,7 +120,7 @@ def tier_rows(rounds: Rounds) -> list[dict[str, Any]]:
                 "proven": best.proven,
                 "proof": best.proof,
                 "first": best.name == first_difference,
-                "zero": all(_is_trivial(tier) for tier in tiers),
+                "zero": all(is_trivial(tier) for tier in tiers),
             }
         )
     return rows
@@ -141,10 +141,6 @@ def _changed_tiers(upgrade: Upgrade) -> list[dict[str, Any]]:
         }
         for tier in upgrade.tiers
     ]
-
-
-def _is_trivial(tier: Tier) -> bool:
-    return tier.value == 0 and is_built_in_cost(tier.name) and tier.bound in (0, None)
 
 
 def evictions(plans: Mapping[str, Plan]) -> list[dict[str, Any]]:

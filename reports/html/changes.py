@@ -24,6 +24,7 @@ from ..changes.provision import provision_report
 from ..changes.rebalance import rebalance_report
 from ..rounds.conditions import condition_text
 from ..rounds.what_if import what_if_report
+from ..terminal.view import EVERYTHING, View
 from .pools import POOL_TABLE_TITLE, UNKNOWN, pool_and_zone
 from .tables import Table, blocks
 
@@ -65,7 +66,7 @@ def headline_and_blocks(
 
     The headline is the text above the report's first table. Without the snapshot, totals are omitted.
     """
-    report = list(blocks(_report(answer)))
+    report = list(blocks(change_report(answer)))
     opening_lines = [str(line) for line in takewhile(lambda block: isinstance(block, str), report)]
     title_and_conclusion, details = opening_lines[:2], opening_lines[2:]
     conditions = [f"conditional: {condition_text(item)}" for item in answer.conditions]
@@ -110,17 +111,18 @@ def _initial_nodes(answer: ChangeAnswer, pods: Iterable[Pod]) -> dict[str, str |
     return nodes
 
 
-def _report(answer: ChangeAnswer) -> RenderableType:
+def change_report(answer: ChangeAnswer, view: View = EVERYTHING) -> RenderableType:
+    """Return the terminal report of an answer."""
     match answer:
         case Drain():
             return drain_report(answer)
         case Rebalance():
-            return rebalance_report(answer)
+            return rebalance_report(answer, view)
         case Consolidation():
             return consolidation_report(answer)
         case Provision():
             return provision_report(answer)
-    return what_if_report(answer)
+    return what_if_report(answer, view)
 
 
 def _changes(answer: ChangeAnswer) -> Iterator[_Change]:

@@ -15,8 +15,8 @@ from ...models.plan import ComparedPod, ComparedTier, Comparison, Hindsight, Pla
 from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
-from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
+from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
 from .plan import describe_limits, summary, verdict, without_violations_lines
 
@@ -153,18 +153,12 @@ def _preference_conclusion(tier: ComparedTier) -> str:
 def _tiers(comparison: Comparison) -> list[RenderableType]:
     given = {tier.name: tier.value for tier in comparison.given.tiers} if comparison.given else {}
     rows = [
-        _tier_row(tier, tier.name == comparison.first_difference, given.get(tier.name))
+        (tier.name, *value_cells(tier), *([str(given[tier.name])] if given else []))
         for tier in comparison.tiers
         if not (is_built_in_cost(tier.name) and tier.optimal == tier.greedy == given.get(tier.name, 0) == 0)
     ]
-    columns = ("tier", "optimal", "bound", "greedy", *([given_label(comparison)] if given else []), "")
-    return section(
-        "Tiers, most important first",
-        columns,
-        rows,
-        right_aligned=range(1, len(columns) - 1),
-        plural_noun="tiers",
-    )
+    columns = ("optimal", "bound", "greedy", *([given_label(comparison)] if given else []))
+    return compared_tiers_section(columns, rows, comparison.first_difference)
 
 
 def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
@@ -192,50 +186,18 @@ def _soft_constraints(comparison: Comparison) -> list[RenderableType]:
     )
 
 
-def _tier_row(tier: ComparedTier, is_first_difference: bool, given: int | None) -> tuple[RenderableType, ...]:
-    style = "bold" if is_first_difference else ""
-    bound = "" if tier.bound is None else str(tier.bound)
-    evidence = tier.proof if tier.proven else "open"
-    return (
-        Text(tier.name, style=style),
-        Text(str(tier.optimal), style=style),
-        Text(f"{bound} ({evidence})" if evidence else bound, style="" if tier.proven else "yellow"),
-        Text(str(tier.greedy), style=style),
-        *([] if given is None else [Text(str(given), style=style)]),
-        Text("<- first difference" if is_first_difference else "", style="bold yellow"),
-    )
-
-
 def differing_pods(comparison: Comparison) -> list[ComparedPod]:
     """Return the pods that differ; those that only one of the two places come first."""
     return sorted(comparison.pods, key=lambda p: (p.greedy is not None and p.optimal is not None, p.pod))
 
 
 def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
-    pods = [pod for pod in differing_pods(comparison) if view.shows(pod.pod)]
-    rows: list[tuple[RenderableType, ...]] = [
-        (
-            pod.pod,
-            *view.pod_cells(pod.pod),
-            _node_cell(pod.greedy),
-            *view.node_cells(pod.greedy),
-            _node_cell(pod.optimal),
-            *view.node_cells(pod.optimal),
-            _difference_text(pod),
-        )
-        for pod in pods
+    rows = [
+        (pod.pod, _node_cell(pod.greedy), _node_cell(pod.optimal), _difference_text(pod))
+        for pod in differing_pods(comparison)
     ]
-    node_columns = view.node_columns
-    columns = ("pod", *view.pod_columns, "greedy", *node_columns, "optimal", *node_columns, "")
-    row_groups = [RowGroup([pod.pod], (*("",) * (len(columns) - 2), _difference_text(pod))) for pod in pods]
-    return section(
-        "Pods that differ",
-        columns,
-        rows,
-        right_aligned=view.numeric_columns,
-        plural_noun="pods",
-        row_groups=row_groups,
-    )
+    columns = ("pod", "greedy", "optimal", "")
+    return view.table("Pods that differ", columns, rows, nodes=(1, 2), kinds=[row[-1:] for row in rows])
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:
@@ -247,8 +209,8 @@ def _without_evictions(comparison: Comparison, view: View) -> list[RenderableTyp
     return section("Pods placed by preemption", columns, rows, plural_noun="pods")
 
 
-def _node_cell(node: str | None) -> Text:
-    return Text("pending", style="red") if node is None else Text(node)
+def _node_cell(node: str | None) -> str | Text:
+    return node or Text("pending", style="red")
 
 
 def _difference_text(pod: ComparedPod) -> str:

@@ -9,18 +9,20 @@ A `View` selects the pods that get rows, and adds the columns of wide tables.
 """
 
 from collections import defaultdict
+from dataclasses import replace
 from typing import Any, Final
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.plan import Fallback, Limits, Plan, Tier
-from ...models.tiers import LEVEL_TIER_PATTERN, is_built_in_cost
+from ...models.tiers import LEVEL_TIER_PATTERN
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
 from ..terminal.section import RowGroup
-from ..terminal.text import count, listed, proven_text, without_node_counts
+from ..terminal.text import count, listed, without_node_counts
+from ..terminal.tiers import is_trivial, tiers_section
 from ..terminal.view import EVERYTHING, View
 
 INADMISSIBLE: Final = (
@@ -38,7 +40,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         *headline(plan),
         *view.filter_note,
         *causes_section("Why pods stay pending", plan.pending_causes, view),
-        *_tiers(plan),
+        *tiers_section([tier for tier in plan.tiers if not is_trivial(tier)]),
         *(_placements_in_detail(plan, view) if view.wide else _placements_by_node(plan, view)),
         *_evictions(plan, view),
         *_pod_groups(plan, view),
@@ -148,31 +150,6 @@ def _at_most(limit: int, noun: str) -> str:
     return f"at most {count(limit, noun)}" if limit else f"no {noun}s"
 
 
-def _is_trivial(tier: Tier) -> bool:
-    """Whether a tier is at its minimum of 0, and so is not worth a row."""
-    return tier.value == 0 and is_built_in_cost(tier.name) and tier.bound in (0, None)
-
-
-def _tiers(plan: Plan) -> list[RenderableType]:
-    rows = [
-        (
-            tier.name,
-            str(tier.value),
-            "" if tier.bound is None else str(tier.bound),
-            Text(proven_text(tier.proof), style="green") if tier.proven else "",
-        )
-        for tier in plan.tiers
-        if not _is_trivial(tier)
-    ]
-    return section(
-        "Tiers, most important first",
-        ("tier", "value", "bound", ""),
-        rows,
-        right_aligned=(1, 2),
-        plural_noun="tiers",
-    )
-
-
 def _placements_by_node(plan: Plan, view: View) -> list[RenderableType]:
     """List each node with its new pods. If there are too many nodes, list workloads instead."""
     nominated = {nomination.pod for nomination in plan.nominations}
@@ -184,62 +161,28 @@ def _placements_by_node(plan: Plan, view: View) -> list[RenderableType]:
     cause = "an eviction" if plan.evictions else "a terminating pod is gone"
     title = "Placements" + (f" (* nominated: after {cause})" if nominated else "")
     if len(rows) > ROWS and not view.show_all:
-        return _placements_by_workload(plan, view)
+        return view.table("Placements", ("pod", "node"), sorted(plan.placed().items()))
     return section(title, ("node", "pods", ""), rows, right_aligned=(1,), plural_noun="nodes")
-
-
-def _placements_by_workload(plan: Plan, view: View) -> list[RenderableType]:
-    """List the placements briefly: `section` merges the rows of a long table by workload."""
-    rows = [(pod, node) for pod, node in sorted(plan.placed().items()) if view.shows(pod)]
-    return section("Placements", ("pod", "node"), rows, plural_noun="pods")
 
 
 def _placements_in_detail(plan: Plan, view: View) -> list[RenderableType]:
     """List each placed pod with its node, its victims and the view's extra columns."""
     victims = {nomination.pod: nomination.victims for nomination in plan.nominations}
-    rows = [
-        (pod, *view.pod_cells(pod), node, *view.node_cells(node), ", ".join(victims.get(pod, ())))
-        for pod, node in sorted(plan.placed().items(), key=lambda item: (item[1], item[0]))
-        if view.shows(pod)
-    ]
-    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "victims")
-    return section("Placements", columns, rows, right_aligned=view.numeric_columns, plural_noun="pods")
+    by_node = sorted(plan.placed().items(), key=lambda item: (item[1], item[0]))
+    rows = [(pod, node, ", ".join(victims.get(pod, ()))) for pod, node in by_node]
+    return view.table("Placements", ("pod", "node", "victims"), rows, nodes=(1,))
 
 
 def _evictions(plan: Plan, view: View) -> list[RenderableType]:
-    rows: list[tuple[RenderableType, ...]] = []
-    row_groups: list[RowGroup] = []
-    for eviction in plan.evictions:
-        preemptor = eviction.preemptor or ""
-        violates = listed(eviction.violates)
-        if not (view.shows(eviction.pod) or (preemptor and view.shows(preemptor))):
-            continue
-        pod_cells = view.pod_cells(eviction.pod)
-        node_cells = view.node_cells(eviction.node)
-        beneficiary = preemptor or "none (wasted)"
-        violates_cell = Text(violates, style="red")
-        row: tuple[RenderableType, ...] = (
-            eviction.pod,
-            *pod_cells,
-            eviction.node,
-            *node_cells,
-            beneficiary,
-            violates_cell,
-        )
-        rows.append(row)
-        # A long table merges evictions whatever their node and preemptor, but keeps wasted ones apart.
-        wasted_note = "" if preemptor else beneficiary
-        blanks = ("",) * len((*pod_cells, eviction.node, *node_cells))
-        row_groups.append(RowGroup([eviction.pod], (*blanks, wasted_note, violates)))
-    columns = ("pod", *view.pod_columns, "node", *view.node_columns, "preemptor", "violates")
-    return section(
-        "Evictions",
-        columns,
-        rows,
-        right_aligned=view.numeric_columns,
-        plural_noun="evictions",
-        row_groups=row_groups,
-    )
+    wasted = "none (wasted)"
+    rows = [
+        (e.pod, e.node, e.preemptor or Text(wasted), Text(listed(e.violates), style="red"))
+        for e in plan.evictions
+    ]
+    # A long table merges evictions whatever their node and preemptor, but keeps wasted ones apart.
+    kinds = [("" if e.preemptor else wasted, listed(e.violates)) for e in plan.evictions]
+    columns = ("pod", "node", "preemptor", "violates")
+    return view.table("Evictions", columns, rows, "evictions", nodes=(1,), kinds=kinds)
 
 
 def _pod_groups(plan: Plan, view: View) -> list[RenderableType]:
@@ -284,15 +227,11 @@ def _fallback_text(fallback: Fallback) -> str:
 
 
 def _fallbacks(plan: Plan, view: View) -> list[RenderableType]:
-    rows, row_groups = [], []
-    for fallback in plan.fallbacks:
-        if not view.shows(fallback.pod):
-            continue
-        cells = (fallback.topology_key, listed(fallback.criteria), _fallback_text(fallback))
-        rows.append((fallback.pod, *cells))
-        row_groups.append(RowGroup([fallback.pod], cells))
+    rows = [(f.pod, f.topology_key, listed(f.criteria), _fallback_text(f)) for f in plan.fallbacks]
     columns = ("pod", "topology key", "criteria", "applied")
-    return section("Fallbacks", columns, rows, plural_noun="fallbacks", row_groups=row_groups)
+    return replace(view, wide=False).table(
+        "Fallbacks", columns, rows, "fallbacks", kinds=[row[1:] for row in rows]
+    )
 
 
 def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
@@ -300,14 +239,8 @@ def unscheduled_section(plan: Plan, view: View = EVERYTHING) -> list[RenderableT
     unscheduled = [pod for pod in plan.unschedulable if view.shows(pod.pod)]
     columns = ("blocked by", "kube-scheduler's message")
     if view.wide:
-        pod_rows = [(p.pod, *view.pod_cells(p.pod), ", ".join(p.blocked_by), p.message) for p in unscheduled]
-        return section(
-            "Unscheduled pods",
-            ("pod", *view.pod_columns, *columns),
-            pod_rows,
-            right_aligned=view.numeric_columns,
-            plural_noun="pods",
-        )
+        pod_rows = [(p.pod, ", ".join(p.blocked_by), p.message) for p in unscheduled]
+        return view.table("Unscheduled pods", ("pod", *columns), pod_rows)
     groups: dict[tuple[str, tuple[str, ...]], list[str]] = defaultdict(list)
     for pod in unscheduled:
         groups[pod.message, pod.blocked_by].append(pod.pod)

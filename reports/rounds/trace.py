@@ -11,7 +11,6 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ..terminal.output import section
-from ..terminal.section import RowGroup
 from ..terminal.text import count, listed, without_node_counts
 from ..terminal.view import EVERYTHING, View
 
@@ -35,39 +34,16 @@ def trace_report(instance: str, document: Mapping[str, Any], view: View = EVERYT
     cycles = document["cycles"]
     results = Counter(cycle["result"] for cycle in cycles)
     headline = "".join(f", {results[result]} {result}" for result in _STYLES if results[result])
-    shown = [cycle for cycle in cycles if view.shows(cycle["pod"])]
     rows = [
-        (
-            cycle["pod"],
-            *view.pod_cells(cycle["pod"]),
-            Text(cycle["result"], style=_STYLES[cycle["result"]]),
-            cycle["node"] or "",
-            *view.node_cells(cycle["node"]),
-            _score(cycle),
-            _reason(cycle),
-        )
-        for cycle in shown
+        (c["pod"], Text(c["result"], style=_STYLES[c["result"]]), c["node"] or "", _score(c), _reason(c))
+        for c in cycles
     ]
-    columns = ("pod", *view.pod_columns, "result", "node", *view.node_columns, "score", "because")
-    blank_pod_cells = ("",) * len(view.pod_columns)
-    blank_node_cells = ("",) * len(("node", *view.node_columns, "score"))
-    row_groups = [
-        RowGroup(
-            [cycle["pod"]], (*blank_pod_cells, cycle["result"], *blank_node_cells, _grouping_reason(cycle))
-        )
-        for cycle in shown
-    ]
+    columns = ("pod", "result", "node", "score", "because")
+    kinds = [(cycle["result"], "", "", _grouping_reason(cycle)) for cycle in cycles]
     return Group(
         Text.assemble((instance, "bold"), f": {count(len(cycles), 'cycle')}{headline}"),
         *view.filter_note,
-        *section(
-            "Cycles, in queue order",
-            columns,
-            rows,
-            right_aligned=(*view.numeric_columns, columns.index("score")),
-            plural_noun="cycles",
-            row_groups=row_groups,
-        ),
+        *view.table("Cycles, in queue order", columns, rows, "cycles", nodes=(2,), kinds=kinds),
         *section(
             "Pod group cycles",
             GROUP_COLUMNS,

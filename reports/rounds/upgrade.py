@@ -7,9 +7,8 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.plan import ChangedPod, PodChange, Upgrade
-from ..terminal.output import section
-from ..terminal.section import RowGroup
 from ..terminal.text import count
+from ..terminal.tiers import compared_tiers_section
 from ..terminal.view import EVERYTHING, View
 from .plan import summary
 
@@ -49,18 +48,9 @@ def upgrade_conclusion(upgrade: Upgrade) -> str:
 
 
 def _tiers(upgrade: Upgrade) -> list[RenderableType]:
-    rows = [
-        (
-            Text(tier.name),
-            Text(str(tier.before)),
-            Text(str(tier.after)),
-            Text("<- first difference" if tier.name == upgrade.first_difference else "", style="bold yellow"),
-        )
-        for tier in upgrade.tiers
-        if tier.before or tier.after
-    ]
-    columns = ("tier", str(upgrade.kube_version), str(upgrade.against), "")
-    return section("Tiers, most important first", columns, rows, right_aligned=(1, 2), plural_noun="tiers")
+    rows = [(t.name, str(t.before), str(t.after)) for t in upgrade.tiers if t.before or t.after]
+    releases = (str(upgrade.kube_version), str(upgrade.against))
+    return compared_tiers_section(releases, rows, upgrade.first_difference)
 
 
 def changed_pods(upgrade: Upgrade) -> list[ChangedPod]:
@@ -69,22 +59,9 @@ def changed_pods(upgrade: Upgrade) -> list[ChangedPod]:
 
 
 def _pods(upgrade: Upgrade, view: View) -> list[RenderableType]:
-    pods = [pod for pod in changed_pods(upgrade) if view.shows(pod.pod)]
-    rows: list[tuple[RenderableType, ...]] = [
-        (pod.pod, *view.pod_cells(pod.pod), *_outcome_cells(pod), _EFFECT_TEXTS[pod.change][1])
-        for pod in pods
-    ]
-    columns = ("pod", *view.pod_columns, str(upgrade.kube_version), str(upgrade.against), "")
-    blanks = ("",) * (len(columns) - 2)
-    row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section(
-        "Pods that differ",
-        columns,
-        rows,
-        right_aligned=view.numeric_columns,
-        plural_noun="pods",
-        row_groups=row_groups,
-    )
+    rows = [(pod.pod, *_outcome_cells(pod), _EFFECT_TEXTS[pod.change][1]) for pod in changed_pods(upgrade)]
+    columns = ("pod", str(upgrade.kube_version), str(upgrade.against), "")
+    return view.table("Pods that differ", columns, rows, kinds=[row[-1:] for row in rows])
 
 
 def _outcome_cells(pod: ChangedPod) -> tuple[Text, Text]:

@@ -17,7 +17,6 @@ from ...models.results.what_if import (
     Fate,
     Rollout,
     Round,
-    TierValue,
     WhatIf,
     WhatIfPod,
     WhatIfScenario,
@@ -26,8 +25,8 @@ from ...models.results.what_if import (
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
-from ..terminal.section import RowGroup
 from ..terminal.text import count, listed
+from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
 from .plan import first_gap
 
@@ -190,38 +189,14 @@ def _effect_counts(pods: tuple[WhatIfPod, ...]) -> str:
 
 
 def _tiers(scenario: WhatIfScenario) -> list[RenderableType]:
-    rows = [
-        (
-            Text(tier.name),
-            *_tier_cells(tier.before),
-            *_tier_cells(tier.after),
-            Text(
-                "<- first difference" if tier.name == scenario.first_difference else "", style="bold yellow"
-            ),
-        )
-        for tier in scenario.tiers
-        if _is_informative(tier)
-    ]
-    columns = ("tier", "before", "bound", "greedy", "after", "bound", "greedy", "")
-    return section(
-        "Tiers, most important first", columns, rows, right_aligned=range(1, 7), plural_noun="tiers"
-    )
+    informative = filter(_is_informative, scenario.tiers)
+    rows = [(tier.name, *value_cells(tier.before), *value_cells(tier.after)) for tier in informative]
+    columns = ("before", "bound", "greedy", "after", "bound", "greedy")
+    return compared_tiers_section(columns, rows, scenario.first_difference)
 
 
 def _is_informative(tier: WhatIfTier) -> bool:
     return any(value and (value.optimal or value.greedy) for value in (tier.before, tier.after))
-
-
-def _tier_cells(value: TierValue | None) -> tuple[Text, Text, Text]:
-    if value is None:
-        return Text("-"), Text("-"), Text("-")
-    bound = "" if value.bound is None else str(value.bound)
-    evidence = value.proof if value.proven else "open"
-    return (
-        Text(str(value.optimal)),
-        Text(f"{bound} ({evidence})" if evidence else bound, style="" if value.proven else "yellow"),
-        Text(str(value.greedy)),
-    )
 
 
 def affected_pods(scenario: WhatIfScenario) -> list[WhatIfPod]:
@@ -244,26 +219,7 @@ def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
 
 
 def _pod_table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
-    pods = [pod for pod in affected if view.shows(pod.pod)]
-    rows: list[tuple[RenderableType, ...]] = [
-        (
-            pod.pod,
-            *view.pod_cells(pod.pod),
-            _node_cell(pod.before),
-            *view.node_cells(pod.before),
-            _node_cell(pod.after),
-            *view.node_cells(pod.after),
-            _EFFECT_TEXTS[pod.change][1],
-        )
-        for pod in pods
-    ]
-    columns = ("pod", *view.pod_columns, "before", *view.node_columns, "after", *view.node_columns, "")
-    blanks = ("",) * (len(columns) - 2)
-    row_groups = [RowGroup([pod.pod], (*blanks, _EFFECT_TEXTS[pod.change][1])) for pod in pods]
-    return section(
-        title, columns, rows, right_aligned=view.numeric_columns, plural_noun="pods", row_groups=row_groups
-    )
-
-
-def _node_cell(node: str | None) -> Text:
-    return Text("-", style="red") if node is None else Text(node)
+    no_node = Text("-", style="red")
+    rows = [(p.pod, p.before or no_node, p.after or no_node, _EFFECT_TEXTS[p.change][1]) for p in affected]
+    columns = ("pod", "before", "after", "")
+    return view.table(title, columns, rows, nodes=(1, 2), kinds=[row[-1:] for row in rows])

@@ -98,14 +98,5 @@ def section(
     """
     if not rows:
         return []
-    table = Section(
-        title,
-        columns,
-        rows,
-        right=set(right_aligned),
-        plural_noun=plural_noun,
-        row_groups=row_groups,
-        noun=noun,
-        max_rows=max_rows,
-    )
+    table = Section(title, columns, rows, set(right_aligned), plural_noun, max_rows, row_groups, noun)
     return [Text(""), table]

@@ -4,7 +4,7 @@ import threading
 import time
 from collections.abc import Callable
 from types import TracebackType
-from typing import IO, Final, NamedTuple, Protocol, Self
+from typing import IO, Final, NamedTuple, Self
 
 from rich.text import Text
 
@@ -47,8 +47,8 @@ class Step(NamedTuple):
         return f"{activity}: {done} of {total} {unit}" if self.total else f"{activity}: {done} {unit}"
 
 
-class Listener(Protocol):
-    """Receives the progress of a command."""
+class Listener:
+    """Receives the progress of a command. This base class prints nothing."""
 
     def __call__(self, progress: Progress, /) -> None:
         """Receive a tier's incumbent and bound."""
@@ -57,17 +57,7 @@ class Listener(Protocol):
         """Receive a phase's progress, as a `models.progress.ProgressListener`."""
 
 
-class SilentListener:
-    """A listener that prints nothing."""
-
-    def __call__(self, progress: Progress) -> None:
-        """Ignore the update."""
-
-    def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
-        """Ignore the update."""
-
-
-class ProgressReport:
+class ProgressReport(Listener):
     """A context manager that serves as the solver's progress callback; `watch` receives phases.
 
     A terminal shows one live line, and other streams get periodic lines. A separate thread writes them, so

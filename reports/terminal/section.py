@@ -5,6 +5,7 @@ if their pods belong to the same workload. Otherwise they are replaced by a coun
 """
 
 from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, NamedTuple
 
@@ -68,55 +69,25 @@ class RowGroup(NamedTuple):
     cells: tuple[str, ...]
 
 
+@dataclass(eq=False)
 class Section:
-    """A titled table that follows the page's layout.
+    """A titled table that follows the page's layout. `output.section` describes the fields."""
 
-    Parameters
-    ----------
-    title : str
-    columns : sequence of str
-        Headings.
-    rows : sequence of sequences
-        Cells: text or anything that rich renders.
-    right : collection of int
-        Columns that are aligned on the right.
-    plural_noun : str
-        The plural noun for omitted rows.
-    row_groups : sequence of RowGroup
-        One per row, or empty to disable grouping.
-    noun : str
-        The singular noun for the names in `row_groups`.
-    max_rows : int or None
-        The row limit; None uses the page's.
-    """
-
-    def __init__(
-        self,
-        title: str,
-        columns: Sequence[str],
-        rows: Sequence[Sequence[RenderableType]],
-        *,
-        right: Collection[int],
-        plural_noun: str,
-        row_groups: Sequence[RowGroup],
-        noun: str,
-        max_rows: int | None,
-    ) -> None:
-        self.title = title
-        self.columns = columns
-        self.rows = rows
-        self.right = right
-        self._plural_noun = plural_noun
-        self._row_groups = row_groups
-        self._noun = noun
-        self._max_rows = max_rows
+    title: str
+    columns: Sequence[str]
+    rows: Sequence[Sequence[RenderableType]]
+    right: Collection[int]
+    plural_noun: str
+    max_rows: int | None
+    row_groups: Sequence[RowGroup]
+    noun: str
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
         """Render the title, the table and a count of omitted rows."""
         layout, limit = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
-        if self._max_rows is not None:
-            limit = self._max_rows
-        elif limit is not None and isinstance(target, Page) and self._plural_noun in _LISTINGS:
+        if self.max_rows is not None:
+            limit = self.max_rows
+        elif limit is not None and isinstance(target, Page) and self.plural_noun in _LISTINGS:
             limit = min(limit, target.listing_rows)
         rows, footer = (self.rows, "") if limit is None else self._shortened(limit)
         if layout.headers:
@@ -135,15 +106,15 @@ class Section:
         """Return the rows to show within a limit, and a footer that says what was merged or omitted."""
         if len(self.rows) <= limit + 1:  # a footer would take as much space as one more row
             return self.rows, ""
-        if self._row_groups:
+        if self.row_groups:
             return self._grouped(limit)
         if self._workload_rows:
             rows, hidden = truncate(self._workload_rows, limit)
             omitted = f", {hidden} more workloads omitted" if hidden else ""
-            footer = f"{len(self.rows)} {self._plural_noun} grouped by workload{omitted} ({_SHOW_ALL_HINT})"
+            footer = f"{len(self.rows)} {self.plural_noun} grouped by workload{omitted} ({_SHOW_ALL_HINT})"
             return rows, footer
         rows, hidden = truncate(self.rows, limit)
-        return rows, f"and {hidden} more {self._plural_noun} ({_SHOW_ALL_HINT})"
+        return rows, f"and {hidden} more {self.plural_noun} ({_SHOW_ALL_HINT})"
 
     @cached_property
     def _workload_rows(self) -> list[Sequence[RenderableType]]:
@@ -167,22 +138,22 @@ class Section:
     def _grouped(self, limit: int) -> tuple[list[Sequence[RenderableType]], str]:
         """Return the first rows followed by one merged row for each kind of the rest, and the footer."""
         ungrouped = min(_UNGROUPED_ROWS, limit // 2) if limit >= _UNGROUPED_ROWS else 0
-        kinds = _by_kind(self._row_groups[ungrouped:])
+        kinds = _by_kind(self.row_groups[ungrouped:])
         frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # stable: ties keep their order
         shown, hidden = truncate(frequent, limit - ungrouped)
         grouped = [(self._example(names), *cells) for cells, names in shown]
         total = sum(len(names) for names in kinds.values())
         omitted = f", {hidden} kinds omitted" if hidden else ""
-        footer = f"{count(total, self._noun)} grouped by kind{omitted} ({_SHOW_ALL_HINT})"
+        footer = f"{count(total, self.noun)} grouped by kind{omitted} ({_SHOW_ALL_HINT})"
         return [*self.rows[:ungrouped], *grouped], footer
 
     def _example(self, names: Sequence[str]) -> str:
         """Return the first cell of a merged row, such as `12 pods: such as a, b, c`."""
-        examples = by_workload(names) if self._noun == "pod" and len(names) > _MAX_EXAMPLES else names
+        examples = by_workload(names) if self.noun == "pod" and len(names) > _MAX_EXAMPLES else names
         shown = _MAX_EXAMPLES if len(", ".join(examples[:_MAX_EXAMPLES])) <= _EXAMPLES_WIDTH else 1
         first = ", ".join(examples[:shown])
         prefix = "such as " if len(examples) > shown else ""
-        return f"{count(len(names), self._noun)}: {prefix}{first}"
+        return f"{count(len(names), self.noun)}: {prefix}{first}"
 
 
 def _by_kind(kinds: Sequence[RowGroup]) -> Mapping[tuple[str, ...], list[str]]:

@@ -10,7 +10,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.plan import Plan
 from ...models.snapshot import Snapshot
 from ...solver.options import Progress
-from .progress import Step, describe
+from .progress import Listener, Step, describe
 from .text import count
 
 _LOG_INTERVAL: Final = 1.0
@@ -43,7 +43,7 @@ def describe_solve(plan: Plan) -> str:
     return "\n".join((summary, *methods))
 
 
-class VerboseLogger:
+class VerboseLogger(Listener):
     """Logs each phase once, and changes of each tier's incumbent and bound.
 
     Parameters

@@ -3,9 +3,10 @@
 A view affects only rows, never the round or its totals.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final
+from itertools import zip_longest
+from typing import Any, Final
 
 from rich.console import RenderableType
 from rich.text import Text
@@ -16,6 +17,8 @@ from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import held_requests, pod_requests
+from .output import section
+from .section import RowGroup
 from .text import listed
 from .workloads import listed_pods
 
@@ -95,17 +98,51 @@ class View:
             else []
         )
 
+    def table(
+        self,
+        title: str,
+        columns: Sequence[str],
+        rows: Sequence[Sequence[str | Text]],
+        plural_noun: str = "pods",
+        *,
+        nodes: Collection[int] = (),
+        kinds: Sequence[tuple[str, ...]] = (),
+    ) -> list[RenderableType]:
+        """Return a section of the rows whose `pod` or `preemptor` is shown, with any wide columns.
+
+        Names are strings. A `Text` in their place is a remark, such as "pending".
+
+        Parameters
+        ----------
+        nodes : collection of int
+            The columns that name a node.
+        kinds : sequence of tuples
+            For each row, the last cells of its `RowGroup`; the others are blank.
+        """
+        pod = columns.index("pod")
+        subjects = [k for k, heading in enumerate(columns) if heading in ("pod", "preemptor")]
+
+        def widened(row: Sequence[Any], *, is_heading: bool = False) -> Iterator[Any]:
+            for k, cell in enumerate(row):
+                yield cell
+                if self.wide and k == pod:
+                    yield from _POD_COLUMNS if is_heading else self.pod_cells(cell)
+                elif k in nodes:
+                    name = cell if isinstance(cell, str) else None
+                    yield from self.node_columns if is_heading else self.node_cells(name)
+
+        shown, groups = [], []
+        for row, kind in zip_longest(rows, kinds):
+            if any(isinstance(name := row[k], str) and self.shows(name) for k in subjects):
+                shown.append(tuple(widened(row)))
+                if kind:
+                    _, *cells = widened(("",) * (len(row) - len(kind)) + kind)
+                    groups.append(RowGroup([str(row[0])], tuple(cells)))
+        headings = tuple(widened(columns, is_heading=True))
+        numeric = [k for k, heading in enumerate(headings) if heading in ("priority", "score")]
+        return section(title, headings, shown, numeric, plural_noun, row_groups=groups, noun=columns[0])
+
     # -- extra columns of wide tables --
-
-    @property
-    def pod_columns(self) -> tuple[str, ...]:
-        """Headings of the extra pod columns."""
-        return _POD_COLUMNS if self.wide else ()
-
-    @property
-    def numeric_columns(self) -> tuple[int, ...]:
-        """The index of the right-aligned priority column, in a wide table that starts with a pod."""
-        return (1,) if self.wide else ()
 
     @property
     def node_columns(self) -> tuple[str, ...]:
@@ -114,8 +151,6 @@ class View:
 
     def pod_cells(self, key: str) -> tuple[str, ...]:
         """Return the extra cells of a pod in a wide table: its priority, priority class and requests."""
-        if not self.wide:
-            return ()
         pod = self.pods.get(key)
         if pod is None:
             return ("",) * len(_POD_COLUMNS)

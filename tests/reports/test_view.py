@@ -43,10 +43,18 @@ def test_groups_and_claims_have_namespace_and_no_labels():
     assert not view(namespace="shop").shows_namespace("default/claim")
 
 
-def test_narrow_table_has_no_extra_columns():
-    narrow = view()
-    assert (narrow.pod_columns, narrow.pod_cells("shop/web"), narrow.numeric_columns) == ((), (), ())
-    assert (narrow.node_columns, narrow.node_cells("n")) == ((), ())
+def test_table_filters_rows_and_has_extra_columns_only_if_wide():
+    def rows(**options):
+        _, table = view(namespace="default", **options).table(
+            "Pods", ("pod", "to"), [("shop/web", "n"), ("default/old", "n")], nodes=(1,)
+        )
+        return [table.columns, *table.rows]
+
+    assert rows() == [("pod", "to"), ("default/old", "n")]
+    assert rows(wide=True) == [
+        ("pod", "priority", "class", "requests", "to", "zone"),
+        ("default/old", "0", "", "2 cpu", "n", "east"),
+    ]
 
 
 @pytest.mark.parametrize(
