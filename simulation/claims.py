@@ -17,6 +17,7 @@ from ..models.kubernetes.resource_api import (
 from ..models.kubernetes.scheduling import PodGroup
 from ..models.lifecycle.new_claims import device_claim
 from ..models.lifecycle.owners import with_status
+from ..models.lifecycle.pod_removal import with_consumers
 from .agenda import LATE
 from .world import World
 
@@ -135,10 +136,5 @@ class ClaimController:
                 self._world.change(current, None)
                 continue
             reserved = tuple(r for r in claim.status.reserved_for if r.uid != pod.metadata.uid)
-            if reserved == claim.status.reserved_for:
-                continue
-            update: dict[str, object] = {"reserved_for": reserved}
-            if not reserved:
-                update["allocation"] = None
-            status = claim.status.model_copy(update=update)
-            self._world.change(claim, claim.model_copy(update={"status": status}))
+            if reserved != claim.status.reserved_for:
+                self._world.change(claim, with_consumers(claim, reserved))

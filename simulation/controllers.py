@@ -38,7 +38,7 @@ from ..models.lifecycle.surplus import (
     ordinals_of,
     surplus_pods,
 )
-from .agenda import EARLY, LATE
+from .agenda import EARLY
 from .disruptions import Disruptions
 from .jobs import Jobs
 from .operators import Operators
@@ -68,7 +68,6 @@ class Controllers:
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[str, dict[str, None]] = {}  # by the key of their Deployment
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
-        self._run_is_scheduled = False
         self._rejected: dict[WorkloadKey, None] = {}  # the workloads of which admission rejected a pod
         self._last_pods: dict[str, Pod] = {}  # the removed pods of StatefulSets
         world.listeners.add(self._pod_changed, "Pod", owned=True)
@@ -138,8 +137,7 @@ class Controllers:
 
     def _retry_later(self, item: PodOwner) -> None:
         """Reconcile a workload again after admission rejected one of its pods."""
-        if not self._rejected:
-            self._world.agenda.after(self._world.delays.retry, self._retry, LATE)
+        self._world.agenda.once(self._retry, self._world.delays.retry)
         self._rejected[item.kind, item.key] = None
 
     def _retry(self) -> None:
@@ -149,13 +147,10 @@ class Controllers:
 
     def _enqueue(self, key: WorkloadKey) -> None:
         self._dirty[key] = None
-        if not self._run_is_scheduled:
-            self._run_is_scheduled = True
-            self._world.agenda.after(0, self._run, LATE)
+        self._world.agenda.once(self._run)
 
     def _run(self) -> None:
         """Reconcile the queued workloads, and delete the pods of those that no longer exist."""
-        self._run_is_scheduled = False
         dirty, self._dirty = self._dirty, {}
         for kind, key in dirty:
             item = self._world.objects.get(OWNER_MODELS[kind], key)

@@ -18,7 +18,6 @@ from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemon_sets import daemon_spec, daemons_on, eligibility
 from ..models.lifecycle.daemons import target_node
 from ..models.lifecycle.rollouts import daemon_set_pace
-from .agenda import LATE
 from .disruptions import Disruptions
 from .owned_pods import OwnedPods, WorkloadKey
 from .world import World
@@ -44,7 +43,6 @@ class Daemons:
         self._dirty_sets: dict[WorkloadKey, None] = {}
         self._rolling: dict[str, None] = {}  # the sets that may have outdated pods
         self._dirty_nodes: dict[str, None] = {}
-        self._run_is_scheduled = False
         world.listeners.add(self._changed, "Pod", owned=True)  # only pods that have an owner
         world.listeners.add(self._changed, "DaemonSet")
         # Node changes are ignored until there is a DaemonSet.
@@ -75,10 +73,10 @@ class Daemons:
                 self._owned_pods.edited(old, item)
                 self._rolling[item.key] = None
             self._dirty_sets[item.kind, item.key] = None
-            self._schedule_run()
+            self._world.agenda.once(self._run)
         elif isinstance(item, Node):
             self._dirty_nodes[item.name] = None
-            self._schedule_run()
+            self._world.agenda.once(self._run)
 
     def _pod_changed(self, pod: Pod, old: KubeObject | None, new: KubeObject | None) -> None:
         """If the pod belongs to a DaemonSet, record its change and have its node reconciled."""
@@ -98,20 +96,14 @@ class Daemons:
         self._dirty_nodes[node] = None
         if self._daemon_set(set_key) is None:  # the pod may be an orphan
             self._dirty_sets[set_key] = None
-        self._schedule_run()
+        self._world.agenda.once(self._run)
 
     def _daemon_set(self, set_key: WorkloadKey) -> DaemonSet | None:
         _kind, key = set_key
         return self._world.objects.get(DaemonSet, key)
 
-    def _schedule_run(self) -> None:
-        if not self._run_is_scheduled:
-            self._run_is_scheduled = True
-            self._world.agenda.after(0, self._run, LATE)  # after the other events of this instant
-
     def _run(self) -> None:
         """Reconcile the changed DaemonSets on all nodes, and all DaemonSets on the changed nodes."""
-        self._run_is_scheduled = False
         sets, self._dirty_sets = self._dirty_sets, {}
         nodes, self._dirty_nodes = self._dirty_nodes, {}
         world = self._world

@@ -171,8 +171,9 @@ class Disruptions:
         if allowed <= 0:
             return EvictionResponse.TOO_MANY_REQUESTS
         disrupted = {**status.disrupted_pods, pod.name: self._world.now}
-        update = {"disruptions_allowed": allowed - 1, "disrupted_pods": disrupted}
-        self._world.objects.put(budget.model_copy(update={"status": status.model_copy(update=update)}))
+        self._world.objects.put(
+            with_status(budget, disruptions_allowed=allowed - 1, disrupted_pods=disrupted)
+        )
         return EvictionResponse.OK
 
     def _covering(self, pod: Pod) -> list[str]:

@@ -1,5 +1,6 @@
 """Simulate kube-scheduler's main loop, which schedules one pod or group per cycle of fixed duration."""
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from ..framework.cycle.cycle import Cycle, find_node, run_post_filter
@@ -7,13 +8,11 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.queue.queued_pod import QueuedPod
 from .agenda import NORMAL
 from .effects import Effects
-from .groups import GroupDecision, GroupScheduler
+from .groups import GroupScheduler
 from .live_cluster import LiveCluster, LiveState
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
-
-    from ..models.kubernetes.pod import Pod
 
 
 class GreedyScheduler:
@@ -57,11 +56,7 @@ class GreedyScheduler:
         if decision is None:
             self._schedule_pod(item)
         else:
-            self._world.agenda.after(self._world.delays.cycle, self._apply_decision, NORMAL, decision)
-
-    def _apply_decision(self, decision: GroupDecision) -> None:
-        self._busy = False
-        self._groups.apply(decision)
+            self._end_cycle(self._groups.apply, decision)
 
     def _schedule_pod(self, item: QueuedPod) -> None:
         """Run a pod's cycle now, and schedule the effect of its outcome for the end of the cycle."""
@@ -72,15 +67,15 @@ class GreedyScheduler:
         try:
             i = world.index.index_of(item.key)
         except KeyError:  # the pod no longer affects scheduling
-            world.agenda.after(world.delays.cycle, self._drop, NORMAL, item)
+            self._end_cycle(world.queue.done, item)
             return
         cycle = self._cycle(cluster, state, i)
         if cycle.outcome == "bound":
             if cycle.allocations and world.delays.driver:
-                world.agenda.after(world.delays.cycle, self._wait_for_driver, NORMAL, item, cycle)
+                self._end_cycle(self._effects.wait_for_driver, item, cycle.allocations)
             else:
                 node = cluster.node_names[cycle.node]
-                world.agenda.after(world.delays.cycle, self._bind, NORMAL, item, node, cycle)
+                self._end_cycle(self._effects.bind, item, node, cycle.allocations)
             return
         message, plugins = self._describe_failure(cluster, i, cycle)
         if cycle.preemption is not None and not cycle.preemption.ineligible:
@@ -88,11 +83,9 @@ class GreedyScheduler:
         if cycle.outcome == "nominated":
             node = cluster.node_names[cycle.node]
             victims = [cluster.pods[j].pod for j in cycle.victims]
-            world.agenda.after(
-                world.delays.cycle, self._nominate, NORMAL, item, node, victims, plugins, message
-            )
+            self._end_cycle(self._effects.nominate, item, node, victims, plugins, message)
         else:
-            world.agenda.after(world.delays.cycle, self._reject, NORMAL, item, plugins, message, cycle)
+            self._end_cycle(self._reject, item, plugins, message, cycle)
 
     def _describe_failure(self, cluster: LiveCluster, i: int, cycle: Cycle) -> tuple[str, frozenset[str]]:
         """Return the message and the rejecting plugins of pod i's failed cycle, cached if the cycle is."""
@@ -130,26 +123,15 @@ class GreedyScheduler:
 
     # -- callbacks that end a cycle ------------------------------------------------------------
 
-    def _drop(self, item: QueuedPod) -> None:
-        self._busy = False
-        self._world.queue.done(item)
+    def _end_cycle(self, effect: Callable[..., object], *arguments: object) -> None:
+        """Apply a decision once the cycle's time has passed."""
+        self._world.agenda.after(self._world.delays.cycle, self._apply, NORMAL, effect, arguments)
 
-    def _wait_for_driver(self, item: QueuedPod, cycle: Cycle) -> None:
+    def _apply(self, effect: Callable[..., object], arguments: tuple[object, ...]) -> None:
         self._busy = False
-        self._effects.wait_for_driver(item, cycle.allocations)
-
-    def _bind(self, item: QueuedPod, node: str, cycle: Cycle) -> None:
-        self._busy = False
-        self._effects.bind(item, node, cycle.allocations)
-
-    def _nominate(
-        self, item: QueuedPod, node: str, victims: "list[Pod]", plugins: frozenset[str], message: str
-    ) -> None:
-        self._busy = False
-        self._effects.nominate(item, node, victims, plugins, message)
+        effect(*arguments)
 
     def _reject(self, item: QueuedPod, plugins: frozenset[str], message: str, cycle: Cycle) -> None:
-        self._busy = False
         if cycle.deallocated:
             self._effects.claims.deallocate(cycle.deallocated)
         self._effects.reject(item, plugins, message, keeps_nomination=cycle.keeps_nomination)

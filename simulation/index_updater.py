@@ -31,7 +31,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
-from ..models.lifecycle.owners import with_status
+from ..models.lifecycle.owners import with_metadata, with_spec, with_status
 from ..models.snapshot import Snapshot
 from .live_cluster import LiveCluster, LiveState
 from .shapes import Shapes
@@ -420,9 +420,4 @@ def _unbound(pod: Pod) -> Pod:
     spec = pod.spec
     if not (spec.node_name or pod.metadata.deletion_timestamp):
         return pod
-    return pod.model_copy(
-        update={
-            "spec": spec.model_copy(update={"node_name": None}) if spec.node_name else spec,
-            "metadata": pod.metadata.model_copy(update={"deletion_timestamp": None}),
-        }
-    )
+    return with_metadata(with_spec(pod, node_name=None) if spec.node_name else pod, deletion_timestamp=None)

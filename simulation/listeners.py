@@ -42,8 +42,7 @@ class Listeners:
 
     def __init__(self) -> None:
         self._subscriptions: list[Subscription] = []
-        self._by_kind: dict[tuple[str, bool], tuple[Listener, ...]] = {}
-        self._by_pod_traits: dict[tuple[bool, bool, PodLocation], tuple[Listener, ...]] = {}
+        self._cache: dict[tuple[object, ...], tuple[Listener, ...]] = {}
 
     def add(
         self,
@@ -75,47 +74,29 @@ class Listeners:
         """
         subscription = Subscription(listener, kinds, owned, claiming, only, asleep)
         self._subscriptions.append(subscription)
-        self._clear_caches()
+        self._cache.clear()
         return subscription
 
     def wake(self, subscription: Subscription) -> None:
         """Activate a listener; it keeps its position in the order of registration."""
         if subscription.asleep:
             subscription.asleep = False
-            self._clear_caches()
+            self._cache.clear()
 
-    def _clear_caches(self) -> None:
-        self._by_kind.clear()
-        self._by_pod_traits.clear()
-
-    def of(self, item: KubeObject) -> tuple[Listener, ...]:
-        """Return the listeners for changes of an object other than a pod."""
-        key = item.kind, bool(item.metadata.owner_references)
-        listeners = self._by_kind.get(key)
+    def of(self, item: KubeObject, location: PodLocation | None = None) -> tuple[Listener, ...]:
+        """Return the listeners for a change of an object; `location` is where a pod is afterwards."""
+        is_owned = bool(item.metadata.owner_references)
+        claims = not isinstance(item, Pod) or bool(item.spec.resource_claims)
+        key = item.kind, is_owned, claims, location
+        listeners = self._cache.get(key)
         if listeners is None:
-            kind, is_owned = key
-            listeners = self._by_kind[key] = tuple(
+            listeners = self._cache[key] = tuple(
                 subscription.listener
                 for subscription in self._subscriptions
                 if not subscription.asleep
-                and kind in subscription.kinds
-                and (is_owned or not subscription.owned)
-            )
-        return listeners
-
-    def of_pod(self, pod: Pod, location: PodLocation) -> tuple[Listener, ...]:
-        """Return the listeners for a pod change, given the pod's new location."""
-        key = bool(pod.metadata.owner_references), bool(pod.spec.resource_claims), location
-        listeners = self._by_pod_traits.get(key)
-        if listeners is None:
-            is_owned, claims, _ = key
-            listeners = self._by_pod_traits[key] = tuple(
-                subscription.listener
-                for subscription in self._subscriptions
-                if not subscription.asleep
-                and pod.kind in subscription.kinds
+                and item.kind in subscription.kinds
                 and (is_owned or not subscription.owned)
                 and (claims or not subscription.claiming)
-                and subscription.only in (None, location)
+                and (location is None or subscription.only in (None, location))
             )
         return listeners

@@ -149,7 +149,7 @@ class World:
             location = GONE
         self.index.record_pod_change(item.metadata.key, PodChange.OTHER)
         self.record.pod_changed(old, new)
-        for listener in self.listeners.of_pod(item, location):
+        for listener in self.listeners.of(item, location):
             listener(old, new)
 
     def put(self, item: KubeObject) -> None:
@@ -179,7 +179,7 @@ class World:
         self._handlers.pod_added(pod)
         self.index.record_pod_change(key, PodChange.CREATED)
         self.record.pod_created(pod)
-        for listener in self.listeners.of_pod(pod, WAITING):
+        for listener in self.listeners.of(pod, WAITING):
             listener(None, pod)
 
     # -- pods ------------------------------------------------------------
@@ -238,7 +238,7 @@ class World:
         self._handlers.pod_bound(pod, new)
         self.index.record_pod_change(new.metadata.key, PodChange.BOUND)
         self.record.pod_bound(pod, new)
-        for listener in self.listeners.of_pod(new, ON_NODE):
+        for listener in self.listeners.of(new, ON_NODE):
             listener(pod, new)
 
     def run(self, pod: Pod) -> None:
@@ -254,7 +254,7 @@ class World:
             self._handlers.pod_updated(pod, new)
             self.index.record_pod_change(new.metadata.key, PodChange.STATUS_UPDATED)
             self.record.pod_status_changed(pod, new)
-            for listener in self.listeners.of_pod(new, ON_NODE):
+            for listener in self.listeners.of(new, ON_NODE):
                 listener(pod, new)
 
     def finish(self, pod: Pod) -> None:
@@ -266,7 +266,7 @@ class World:
         self._handlers.pod_removed(pod)
         self.index.record_pod_change(pod.metadata.key, PodChange.DELETED)
         self.record.pod_finished(pod)
-        for listener in self.listeners.of_pod(pod, GONE):
+        for listener in self.listeners.of(pod, GONE):
             listener(pod, None)
 
     def _bound_spec(self, spec: PodSpec, node: str) -> PodSpec:

@@ -12,19 +12,14 @@ from ...models.kubernetes.custom_workloads import CustomPodSet, CustomWorkload
 from ...models.kubernetes.pod import Toleration
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.kubernetes.volumes import Volume
-from ...models.lifecycle.owners import stable_uid
+from ...models.lifecycle.new_claims import claim_from, claim_volume, with_volumes
+from ...models.lifecycle.owners import stable_uid, with_spec
 from .translation import PodDemand
 
 
 def shared_claims(item: CustomWorkload, pod_set: CustomPodSet) -> dict[str, PersistentVolumeClaim]:
     """Return the claims that all pods of a pod set mount, by volume name."""
-    claims = {}
-    for template in pod_set.shared_claims:
-        name = f"{template.name}-{item.name}"
-        uid = stable_uid("PersistentVolumeClaim", item.namespace, name)
-        meta = template.metadata.model_copy(update={"name": name, "namespace": item.namespace, "uid": uid})
-        claims[template.name] = PersistentVolumeClaim(metadata=meta, spec=template.spec)
-    return claims
+    return {template.name: claim_from(template, item) for template in pod_set.shared_claims}
 
 
 def detailed_demands(
@@ -34,7 +29,7 @@ def detailed_demands(
 
     `claim_keys` are those of the existing PersistentVolumeClaims.
     """
-    volumes = [_claim_volume(name, claim.name) for name, claim in shared_claims(item, pod_set).items()]
+    volumes = [claim_volume(name, claim.name) for name, claim in shared_claims(item, pod_set).items()]
     for template in pod_set.volume_claim_templates:  # an ephemeral volume gives each pod its own claim
         source = {"volumeClaimTemplate": {"metadata": template.metadata, "spec": template.spec}}
         volumes.append(Volume.model_validate({"name": template.name, "ephemeral": source}))
@@ -115,7 +110,7 @@ def _leader_worker_pods(
         else:
             annotations.pop(lws.SUBGROUP_EXCLUSIVE, None)
         retained = [  # from an earlier workload of this name
-            _claim_volume(template.name, f"{template.name}-{name}")
+            claim_volume(template.name, f"{template.name}-{name}")
             for template in pod_set.volume_claim_templates
             if f"{item.namespace}/{template.name}-{name}" in claim_keys
         ]
@@ -126,18 +121,10 @@ def _digest(scope: str, name: str) -> str:
     return sha1(f"{scope}/{name}".encode(), usedforsecurity=False).hexdigest()
 
 
-def _claim_volume(name: str, claim: str) -> Volume:
-    return Volume.model_validate({"name": name, "persistentVolumeClaim": {"claimName": claim}})
-
-
 def _with_volumes(demand: PodDemand, volumes: list[Volume]) -> PodDemand:
     """Add volumes to a demand's template; they replace those of the same names."""
-    if not volumes:
-        return demand
-    by_name = {volume.name: volume for volume in (*demand.template.spec.volumes, *volumes)}
-    return _with_spec(demand, volumes=tuple(by_name.values()))
+    return demand._replace(template=with_volumes(demand.template, volumes))
 
 
 def _with_spec(demand: PodDemand, **fields: object) -> PodDemand:
-    spec = demand.template.spec.model_copy(update=fields)
-    return demand._replace(template=demand.template.model_copy(update={"spec": spec}))
+    return demand._replace(template=with_spec(demand.template, **fields))

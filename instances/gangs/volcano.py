@@ -16,7 +16,7 @@ from ...models.kubernetes import volcano
 from ...models.kubernetes.label_selectors import LabelSelector
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
-from ...models.kubernetes.volumes import Volume
+from ...models.lifecycle.new_claims import claim_volume
 from ...models.lifecycle.owners import Owners, owner_key, with_spec
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
@@ -141,7 +141,7 @@ def _add_annotated_groups(
     owners = Owners(snapshot)
     for pod in translation.pods:
         owner = None if annotation_or_label(pod, *volcano.GROUP_NAMES) else owners.of(pod)
-        if owner and (minimum := translation.read_count(owners.of(owner) or owner, volcano.MIN_MEMBER)):
+        if owner and (minimum := translation.read_count(owners.top(pod) or owner, volcano.MIN_MEMBER)):
             specs.setdefault(owner.key, volcano.VolcanoGroupSpec(min_member=minimum))
             members.setdefault(owner.key, []).append(pod)
 
@@ -181,12 +181,7 @@ def _group_of(job: volcano.VolcanoJobSpec) -> volcano.VolcanoGroupSpec:
 def _demands(job: volcano.VolcanoJob, group: str) -> Iterator[PodDemand]:
     """Yield the pods to create for a Job, one demand per task or partition, as members of `group`."""
     claims = dict.fromkeys(item.volume_claim_name for item in job.spec.volumes if item.volume_claim_name)
-    volumes = [
-        Volume.model_validate(
-            {"name": f"{job.name}-volume-{k}", "persistentVolumeClaim": {"claimName": claim}}
-        )
-        for k, claim in enumerate(claims)
-    ]
+    volumes = [claim_volume(f"{job.name}-volume-{k}", claim) for k, claim in enumerate(claims)]
     for name, task in _tasks(job.spec).items():
         template = with_spec(
             task.template,

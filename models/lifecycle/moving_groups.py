@@ -69,9 +69,7 @@ def with_movable_groups(snapshot: Snapshot) -> Snapshot:
 
 
 def _with_single_disruption(group: _Group, **fields: object) -> _Group:
-    return group.model_copy(
-        update={"spec": group.spec.model_copy(update={"disruption_mode": "single", **fields})}
-    )
+    return with_spec(group, disruption_mode="single", **fields)
 
 
 def _reserved_for(claim: ResourceClaim, group: PodGroup, pods: Iterable[Pod]) -> ResourceClaim:

@@ -6,14 +6,17 @@ Sources: kubernetes pkg/controller/{resourceclaim,volume/ephemeral,statefulset};
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import TypeVar
 
 from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.meta import KubeObject, ObjectMeta
-from ..kubernetes.pod import Pod
+from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimSpec
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
 from .owners import owned_by, stable_uid, with_spec
+
+_WithPodSpec = TypeVar("_WithPodSpec", Pod, PodTemplateSpec)
 
 
 def device_claim(owner: KubeObject, entry: str, spec: ResourceClaimSpec, meta: ObjectMeta) -> ResourceClaim:
@@ -34,19 +37,30 @@ def with_volume_claims(pod: Pod, owner: KubeObject | None) -> tuple[Pod, list[Pe
     claims = []
     if isinstance(owner, StatefulSet):
         for template in owner.spec.volume_claim_templates:
-            name = f"{template.name}-{pod.name}"
-            uid = stable_uid("PersistentVolumeClaim", pod.namespace, name)
-            meta = template.metadata.model_copy(update={"name": name, "namespace": pod.namespace, "uid": uid})
-            claims.append(PersistentVolumeClaim(metadata=meta, spec=template.spec))
-            volume = Volume(
-                name=template.name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=name)
-            )
-            volumes = {item.name: item for item in pod.spec.volumes}
-            volumes[volume.name] = volume  # replaces a volume of the same name
-            pod = with_spec(pod, volumes=tuple(volumes.values()))
+            claims.append(claim_from(template, pod))
+            pod = with_volumes(pod, [claim_volume(template.name, claims[-1].name)])
     return pod, [*claims, *ephemeral_claims(pod)]
 
 
 def _metadata(owner: KubeObject, kind: str, suffix: str, template: ObjectMeta) -> ObjectMeta:
     meta = owned_by(owner, f"{owner.name}-{suffix}", template.labels, kind)
     return meta.model_copy(update={"annotations": template.annotations})
+
+
+def claim_from(template: PersistentVolumeClaim, user: KubeObject) -> PersistentVolumeClaim:
+    """Return the claim that a controller creates from a template for an object, and that outlives it."""
+    name = f"{template.name}-{user.name}"
+    uid = stable_uid("PersistentVolumeClaim", user.namespace, name)
+    meta = template.metadata.model_copy(update={"name": name, "namespace": user.namespace, "uid": uid})
+    return PersistentVolumeClaim(metadata=meta, spec=template.spec)
+
+
+def claim_volume(name: str, claim: str) -> Volume:
+    """Return a pod's volume that mounts a claim."""
+    return Volume(name=name, persistent_volume_claim=PersistentVolumeClaimVolumeSource(claim_name=claim))
+
+
+def with_volumes(item: _WithPodSpec, volumes: list[Volume]) -> _WithPodSpec:
+    """Add volumes, which replace those of the same name."""
+    by_name = {volume.name: volume for volume in (*item.spec.volumes, *volumes)}
+    return with_spec(item, volumes=tuple(by_name.values())) if volumes else item

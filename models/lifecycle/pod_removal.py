@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Final, Literal
 from ..kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
 from ..kubernetes.controllers import Job
 from ..kubernetes.pod import PodStatus
-from ..kubernetes.resource_api import ResourceClaim, ResourceClaimStatus
+from ..kubernetes.resource_api import ResourceClaim, ResourceClaimConsumerReference, ResourceClaimStatus
 from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
 from .jobs import failing_jobs, starts_pods
+from .owners import with_status
 from .pod_factory import PodFactory
 from .unreplaced import finished_queue_workers, unready_predecessors
 
@@ -142,10 +143,7 @@ def _released_claims(
         if recreated:
             claim = claim.model_copy(update={"status": ResourceClaimStatus()})
         elif len(reserved) < len(claim.status.reserved_for):
-            update: dict[str, object] = {"reserved_for": reserved}
-            if not reserved:  # the last consumer is gone
-                update["allocation"] = None
-            claim = claim.model_copy(update={"status": claim.status.model_copy(update=update)})
+            claim = with_consumers(claim, reserved)
         retained.append(claim)
     return tuple(retained)
 
@@ -163,6 +161,15 @@ class _Volumes:
             if recreated is not False:
                 retained.append(_unbound(claim) if recreated else claim)
         self.claims = tuple(retained)
+
+
+def with_consumers(
+    claim: ResourceClaim, remaining: tuple[ResourceClaimConsumerReference, ...]
+) -> ResourceClaim:
+    """Return a claim after consumers have left; the last one deallocates it."""
+    return with_status(
+        claim, reserved_for=remaining, allocation=claim.status.allocation if remaining else None
+    )
 
 
 def _unbound(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:

@@ -65,10 +65,10 @@ def test_woken_listener_keeps_its_position():
     listeners.add(one := lambda old, new: None, "Pod")
     interest = listeners.add(two := lambda old, new: None, "Pod", asleep=True)
     listeners.add(three := lambda old, new: None, "Pod", only=ON_NODE)
-    assert listeners.of_pod(Pod(), ON_NODE) == (one, three)
+    assert listeners.of(Pod(), ON_NODE) == (one, three)
     listeners.wake(interest)
-    assert listeners.of_pod(Pod(), ON_NODE) == (one, two, three)
-    assert listeners.of_pod(Pod(), WAITING) == listeners.of_pod(Pod(), GONE) == (one, two)
+    assert listeners.of(Pod(), ON_NODE) == (one, two, three)
+    assert listeners.of(Pod(), WAITING) == listeners.of(Pod(), GONE) == (one, two)
 
 
 def test_pods_of_one_template_differ_in_name_uid_and_annotations_only():
@@ -83,3 +83,18 @@ def test_pods_of_one_template_differ_in_name_uid_and_annotations_only():
     assert first.metadata.labels == second.metadata.labels == {"app": "x"}
     assert first.spec is second.spec
     assert first.status == template.status
+
+
+def test_batched_callback_runs_once_and_may_schedule_itself_again():
+    agenda, calls = Agenda(VirtualClock()), []
+
+    def reconcile():
+        calls.append("reconcile")
+        if len(calls) == 2:
+            agenda.once(reconcile)
+
+    agenda.once(reconcile)
+    agenda.after(0, calls.append, NORMAL, "event")
+    agenda.once(reconcile)
+    agenda.run_due()
+    assert calls == ["event", "reconcile", "reconcile"]
