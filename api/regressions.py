@@ -9,7 +9,7 @@ from ..instances.parsing.files import read_file
 from ..models.errors import KubestowError
 from ..models.plan import Comparison
 from ..planners.comparison.compare import regressions
-from ..reports.files.document import comparison_in, read_document
+from ..reports.files.document import read_document, validated
 
 
 def read_comparison(file: str) -> Comparison:
@@ -20,7 +20,7 @@ def read_comparison(file: str) -> Comparison:
     InputError
         If the file is not such a document.
     """
-    return comparison_in(file, read_document(*read_file(file, "one comparison")))
+    return validated(file, "compare", Comparison, read_document(*read_file(file, "one comparison")))
 
 
 def regressions_since(earlier: object, current: Comparison) -> list[str]:
@@ -29,7 +29,7 @@ def regressions_since(earlier: object, current: Comparison) -> list[str]:
     if isinstance(earlier, str | Path):
         name, earlier = str(earlier), read_comparison(str(earlier))
     elif isinstance(earlier, Mapping):
-        earlier = comparison_in("earlier", earlier)
+        earlier = validated("earlier", "compare", Comparison, earlier)
     if not isinstance(earlier, Comparison):
         raise KubestowError("earlier: must be a result of compare, its document, or a file of it")
     if problem := mismatch(earlier, current.optimal.instance, current.optimal.weight_by):

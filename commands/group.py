@@ -18,7 +18,7 @@ import click
 from .help import CommandGroup
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from types import FrameType
 
 DONE: Final = 0
@@ -74,7 +74,7 @@ class Cli(CommandGroup):
         # Without arguments the command line is that of the process.
         self._ends_process = args is None and threading.current_thread() is threading.main_thread()
         try:
-            with _sigterm_as_interrupt():
+            with handling(signal.SIGTERM, _interrupt):  # like Ctrl-C, so the best plan is still printed
                 result = super().main(args, prog_name, complete_var, standalone_mode=False, **extra)
             code = result if isinstance(result, int) else DONE
         except click.ClickException as error:
@@ -116,13 +116,10 @@ def _exit_codes() -> Iterator[None]:
     except BrokenPipeError:
         _discard_output(sys.stdout)
         raise click.exceptions.Exit(BROKEN_PIPE) from None
-    except (KeyboardInterrupt, click.Abort):
-        print_stderr("interrupted")
-        raise click.exceptions.Exit(INTERRUPTED) from None
-    except Exception as error:
+    except (KeyboardInterrupt, Exception) as error:
         from ..models.errors import is_interrupt
 
-        if is_interrupt(error):
+        if isinstance(error, KeyboardInterrupt | click.Abort) or is_interrupt(error):
             print_stderr("interrupted")
             raise click.exceptions.Exit(INTERRUPTED) from None
         raise click.exceptions.Exit(_report_error(error)) from None
@@ -157,19 +154,14 @@ def serving() -> Iterator[None]:
         terminated = True
         _interrupt(number, frame)
 
-    if threading.current_thread() is not threading.main_thread():
-        yield
-        return
-    previous_handler = signal.signal(signal.SIGTERM, stop)
     try:
-        yield
+        with handling(signal.SIGTERM, stop):
+            yield
     except BaseException as error:
         if not (terminated and is_interrupt(error)):
             raise
         print_stderr("terminated")
         raise click.exceptions.Exit(DONE) from None
-    finally:
-        signal.signal(signal.SIGTERM, previous_handler)
 
 
 def exit_with(code: int, message: str) -> NoReturn:
@@ -260,17 +252,17 @@ def _save_dump(document: Mapping[str, Any]) -> str:
 
 
 @contextmanager
-def _sigterm_as_interrupt() -> Iterator[None]:
-    """Handle SIGTERM like Ctrl-C, so that the best plan is still printed."""
+def handling(number: int, handler: Callable[[int, FrameType | None], object]) -> Iterator[None]:
+    """Handle a signal within a block, if this is the main thread. A signal that it ignores stays ignored."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    previous_handler = signal.signal(signal.SIGTERM, _interrupt)
+    previous_handler = signal.signal(number, handler)
     try:
         yield
     finally:
-        if signal.getsignal(signal.SIGTERM) is _interrupt:
-            signal.signal(signal.SIGTERM, previous_handler)
+        if signal.getsignal(number) is not signal.SIG_IGN:
+            signal.signal(number, previous_handler)
 
 
 def _ignore_signals() -> None:

@@ -104,17 +104,13 @@ def _load_for_completion(instance: str) -> Snapshot | None:
         return None
 
 
-def complete_kube_version(
-    ctx: click.Context, param: click.Parameter, incomplete: str
-) -> list[CompletionItem]:
+def complete_kube_version(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
     """Complete the supported releases; `--against` omits that of `--kube-version`."""
-    from click.shell_completion import CompletionItem
-
     from ..models.kubernetes.kube_version import KubeVersion
 
     current = None if param.name == "kube_version" else ctx.params.get("kube_version")
     versions = [version.value for version in KubeVersion if version != current]
-    return [CompletionItem(value) for value in versions if value.startswith(incomplete)]
+    return [value for value in versions if value.startswith(incomplete)]
 
 
 def stdin_once(ctx: click.Context, param: click.Parameter, value: tuple[str, ...]) -> tuple[str, ...]:

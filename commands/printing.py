@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from ..models.kubernetes.label_selectors import CompiledSelector
     from ..models.kubernetes.node import Node
     from ..models.kubernetes.pod import Pod
+    from ..models.plan_model import DocumentModel
     from ..models.snapshot import Snapshot
     from ..reports.terminal.view import View
 
@@ -120,6 +121,16 @@ class Printing:
         report: Callable[..., RenderableType] = result.report
         document = result.dump() if self.output in _DOCUMENTS else {}
         self.emit(document, report if view is None else partial(report, view), lambda: names, **layout)
+
+    def emit_result(self, result: DocumentModel, report: RenderableType, names: Iterable[str] = ()) -> None:
+        """Write a document, its report with its conditions, or some names."""
+        from ..reports.rounds.conditions import with_conditions
+
+        self.emit(
+            result.model_dump(by_alias=True),
+            lambda: with_conditions(report, result.conditions),
+            lambda: names,
+        )
 
     def emit(
         self,

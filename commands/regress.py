@@ -115,7 +115,6 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
     file. Existing files are never overwritten.
     """
     from ..api.suites import first_run
-    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.regress import created_report
 
     read_search_options(cli_options)  # validate before anything is read
@@ -130,10 +129,7 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
             f"{solved.unsolved_names} failed, so no suite was created; fix the cause and repeat",
         )
     solved.record()
-    printing.emit(
-        result.model_dump(by_alias=True),
-        lambda: with_conditions(created_report(result, solved.suite.known_file), result.conditions),
-    )
+    printing.emit_result(result, created_report(result, solved.suite.known_file))
 
 
 @regress.command(
@@ -206,16 +202,11 @@ def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
 
 
 def _print(result: Regression, printing: Printing) -> None:
-    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.regress import regress_report
 
     wide = printing.output == "wide"
     names = [item.instance for item in result.instances if not item.holds]
-    printing.emit(
-        result.model_dump(by_alias=True),
-        lambda: with_conditions(regress_report(result, wide=wide), result.conditions),
-        lambda: names,
-    )
+    printing.emit_result(result, regress_report(result, wide=wide), names)
 
 
 def _exit_if_interrupted(result: Regression) -> None:

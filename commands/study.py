@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import signal
 import sys
-import threading
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
@@ -12,7 +11,7 @@ import click
 
 from ..instances.dump import DUMP
 from .external import scheduler_of, scheduler_options
-from .group import INCOMPLETE, INTERRUPTED, exit_with
+from .group import INCOMPLETE, INTERRUPTED, exit_with, handling
 from .help import Command
 from .inputs import (
     OPENB,
@@ -32,7 +31,6 @@ from .study_into import into_options, reject_options_without_into, study_into
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
-    from types import FrameType
 
     from ..api.clusters import Cluster
     from ..models.results.study import StudiedInstance, Study
@@ -144,18 +142,13 @@ def _load_instances(
 
 
 def _write(result: Study, printing: Printing) -> None:
-    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.summary import study_csv, study_report
 
     if printing.output == "csv":
         flush_notes()
         click.echo(study_csv(result), nl=False)
     else:
-        wide = printing.output == "wide"
-        printing.emit(
-            result.model_dump(by_alias=True),
-            lambda: with_conditions(study_report(result, wide=wide), result.conditions),
-        )
+        printing.emit_result(result, study_report(result, wide=printing.output == "wide"))
     sys.stdout.flush()
 
 
@@ -168,17 +161,6 @@ def _interrupt_flag() -> Iterator[Callable[[], bool]]:
     callable
         Whether Ctrl-C was pressed.
     """
-    pressed = False
-
-    def note(number: int, frame: FrameType | None) -> None:
-        nonlocal pressed
-        pressed = True
-
-    if threading.current_thread() is not threading.main_thread():
-        yield lambda: pressed
-        return
-    previous_handler = signal.signal(signal.SIGINT, note)
-    try:
-        yield lambda: pressed
-    finally:
-        signal.signal(signal.SIGINT, previous_handler)
+    received: list[int] = []
+    with handling(signal.SIGINT, lambda number, _: received.append(number)):
+        yield lambda: bool(received)

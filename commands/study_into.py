@@ -46,7 +46,6 @@ def study_into(
 ) -> None:
     """Run a study file into a folder; exit with an error code if runs remain or failed."""
     from ..api.studies import run_into
-    from ..reports.rounds.conditions import with_conditions
     from ..reports.studies.summary import session_report
 
     if len(files) != 1:
@@ -67,10 +66,7 @@ def study_into(
         quiet=is_quiet(),
         **storage_options,
     )
-    printing.emit(
-        session.model_dump(by_alias=True),
-        lambda: with_conditions(session_report(session), session.conditions),
-    )
+    printing.emit_result(session, session_report(session))
     if session.interrupted:
         exit_with(INTERRUPTED, "interrupted; repeat the command to resume")
     if session.failed:

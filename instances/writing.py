@@ -14,9 +14,15 @@ def snapshot_json(snapshot: Snapshot) -> bytes:
     groups = (value for value in vars(snapshot).values() if isinstance(value, tuple))
     objects = [item for group in groups for item in group if isinstance(item, KubeObject)]
     items: list[dict[str, Any]] = [item.to_manifest() for item in objects]
-    if snapshot.configuration is not None:
-        head = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
-        items.append(head | snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True))
+    items += configuration_manifests(snapshot)
     return orjson.dumps(
         {"apiVersion": "v1", "kind": "List", "items": [*items, SnapshotInfo.raw(snapshot.now)]}
     )
+
+
+def configuration_manifests(snapshot: Snapshot) -> list[dict[str, Any]]:
+    """Return the KubeSchedulerConfiguration as it was given, if there is one."""
+    if snapshot.configuration is None:
+        return []
+    head = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
+    return [head | snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True)]

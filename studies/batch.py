@@ -7,12 +7,10 @@ whose process died.
 
 from __future__ import annotations
 
-import traceback
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ..models.errors import KubestowError, is_interrupt
 from ..models.results.study import StudiedInstance, StudiedTier, Study
 from ..models.snapshot import Snapshot
 from ..planners.comparison.compare import compare, compared
@@ -20,6 +18,7 @@ from ..planners.comparison.given import score_given
 from ..solver.api import load_solver, solve_both
 from ..solver.engines.base import Lost
 from ..solver.engines.engine import engine_for
+from .rows import failure_reason
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -120,13 +119,8 @@ def _solve(
         else:
             scored = score_given(snapshot, scheduler.place(snapshot), options).plan
             comparison = compared(*solve_both(snapshot, options)).model_copy(update={"given": scored})
-    except KubestowError as error:
-        return StudiedInstance.failed(snapshot.name, str(error))
     except Exception as error:
-        if is_interrupt(error):
-            raise KeyboardInterrupt from None
-        traceback.print_exc()
-        return StudiedInstance.failed(snapshot.name, f"a bug in kubestow: {type(error).__name__}: {error}")
+        return StudiedInstance.failed(snapshot.name, failure_reason(error))
     return _result_row(snapshot, comparison)
 
 

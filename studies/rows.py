@@ -6,9 +6,11 @@ A successful run has one `StudyRow` for each tier of its plan (`solving`).
 from __future__ import annotations
 
 from functools import cache
+from traceback import print_exception
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .. import __version__
+from ..models.errors import KubestowError, is_interrupt
 from ..models.results.study import ERROR
 from ..models.results.study_row import StudyRow
 
@@ -58,3 +60,13 @@ def run_fields(run: Run, digest: str) -> dict[str, Any]:
         "admissible": False,
         "seconds": 0.0,
     }
+
+
+def failure_reason(error: Exception) -> str:
+    """Describe the error that ended one run, so that the others can go on. An interrupt is raised again."""
+    if isinstance(error, KubestowError):
+        return str(error)
+    if is_interrupt(error):
+        raise KeyboardInterrupt from None
+    print_exception(error)
+    return f"a bug in kubestow: {type(error).__name__}: {error}"

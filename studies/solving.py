@@ -8,19 +8,18 @@ from __future__ import annotations
 
 import os
 import time
-import traceback
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from ..instances.what_if.apply import apply_changes
-from ..models.errors import KubestowError, is_interrupt
+from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.given import score_given
 from ..planners.comparison.what_if import with_daemons_and_budgets
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
-from .rows import Solved, failed, run_fields
+from .rows import Solved, failed, failure_reason, run_fields
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -41,13 +40,8 @@ def solve_run(shared: object, run: Run, report: Callable[[Any], None]) -> Solved
     try:
         snapshot, digest = _load_instance(run)
         return _solve_snapshot(run, snapshot, digest, time.monotonic() - start)
-    except KubestowError as error:
-        return failed(run, str(error))
     except Exception as error:
-        if is_interrupt(error):
-            raise KeyboardInterrupt from None
-        traceback.print_exc()
-        return failed(run, f"a bug in kubestow: {type(error).__name__}: {error}")
+        return failed(run, failure_reason(error))
 
 
 def _load_instance(run: Run) -> tuple[Snapshot, str]:

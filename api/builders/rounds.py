@@ -7,33 +7,14 @@ from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import BaseModel
 
+from ...instances.writing import configuration_manifests
 from ...models.errors import KubestowError
-from ...models.kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.controllers import Namespace
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.kubernetes.node import Node
-from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.policy import PodDisruptionBudget
-from ...models.kubernetes.resource_api import (
-    DeviceClass,
-    DeviceTaintRule,
-    ResourceClaim,
-    ResourceClaimTemplate,
-    ResourceSlice,
-)
-from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass, Workload
-from ...models.kubernetes.storage import (
-    CSIDriver,
-    CSINode,
-    CSIStorageCapacity,
-    PersistentVolume,
-    PersistentVolumeClaim,
-    StorageClass,
-    VolumeAttachment,
-)
-from ...models.snapshot import Snapshot
+from ...models.kubernetes.scheduling import PriorityClass
+from ...models.snapshot import OBJECT_FIELDS, Snapshot
 from ...models.validation import read
 from ...reports.files.yaml_text import yaml_text
 from .nodes import NodeBuilder
@@ -44,45 +25,16 @@ from .values import NOW, Document
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from ...models.kubernetes.meta import KubeObject
+
 _CONFIGURATION: Final = "KubeSchedulerConfiguration"
 
-FIELDS: Final[dict[type, str]] = {
+FIELDS: Final[dict[type[KubeObject], str]] = {
     Namespace: "namespaces",
     PriorityClass: "priority_classes",
-    Node: "nodes",
-    Pod: "pods",
-    PodDisruptionBudget: "pod_disruption_budgets",
-    Workload: "workloads",
-    PodGroup: "pod_groups",
-    CompositePodGroup: "composite_pod_groups",
-    StorageClass: "storage_classes",
-    CSIDriver: "csi_drivers",
-    CSINode: "csi_nodes",
-    LimitRange: "limit_ranges",
-    ResourceQuota: "resource_quotas",
-    RuntimeClass: "runtime_classes",
-    CSIStorageCapacity: "csi_storage_capacities",
-    PersistentVolume: "persistent_volumes",
-    PersistentVolumeClaim: "persistent_volume_claims",
-    VolumeAttachment: "volume_attachments",
-    DeviceClass: "device_classes",
-    DeviceTaintRule: "device_taint_rules",
-    ResourceSlice: "resource_slices",
-    ResourceClaimTemplate: "resource_claim_templates",
-    ResourceClaim: "resource_claims",
+    **OBJECT_FIELDS,
 }
 """The snapshot field of each kind, in manifest order."""
-
-_CONTROLLER_FIELDS: Final = (
-    "services",
-    "replication_controllers",
-    "replica_sets",
-    "deployments",
-    "stateful_sets",
-    "daemon_sets",
-    "jobs",
-)
-"""Further fields of a loaded snapshot, on which default spreading and the replacement of pods depend."""
 
 
 def snapshot_of(
@@ -103,7 +55,7 @@ def snapshot_of(
     release : str
         The kube-scheduler release: ``"1.34"``.
     """
-    kinds: dict[type, list[Any]] = {kind: [] for kind in FIELDS}
+    kinds: dict[type[KubeObject], list[Any]] = {kind: [] for kind in FIELDS}
     for item in _flatten(objects):
         if type(item) not in kinds:
             expected = "a builder, a built object, or an iterable of them"
@@ -135,15 +87,10 @@ def manifest(snapshot: Snapshot) -> str:
     documents: list[Document] = [
         {"apiVersion": item.api_version, "kind": item.kind}
         | item.model_dump(mode="json", by_alias=True, exclude_defaults=True)
-        for name in (*FIELDS.values(), *_CONTROLLER_FIELDS, "custom_resources")
+        for name in (*FIELDS.values(), "custom_resources")
         for item in getattr(snapshot, name)
     ]
-    if snapshot.configuration is not None:
-        fields = snapshot.configuration.model_dump(mode="json", by_alias=True, exclude_unset=True)
-        documents.append(
-            {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"} | fields
-        )
-    return yaml_text(*documents, default_flow_style=None, width=150)
+    return yaml_text(*documents, *configuration_manifests(snapshot), default_flow_style=None, width=150)
 
 
 def _flatten(objects: Iterable[Any]) -> Iterator[Any]:

@@ -6,6 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes.node import ZONE
+from ...models.lifecycle.node_factory import HOST
+from ..generators.objects import manifest
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
 
@@ -18,7 +20,6 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
     from ..parsing.field_reader import Section
 
-HOST: Final = "kubernetes.io/hostname"
 _MAX_EQUAL_NODES: Final = 150_000
 """The largest `count` of a set of nodes. It only keeps a mistyped number from exhausting memory."""
 
@@ -116,10 +117,5 @@ def node_manifest(
     name: str, labels: dict[str, str], taints: list[Any], allocatable: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Return the raw Node for a scenario's short form."""
-    return {
-        "apiVersion": "v1",
-        "kind": "Node",
-        "metadata": {"name": name, "labels": labels},
-        "spec": {"taints": list(taints)},
-        "status": {"allocatable": {"pods": "110", **allocatable}},
-    }
+    status = {"allocatable": {"pods": "110", **allocatable}}
+    return manifest("Node", name, {"labels": labels}, spec={"taints": list(taints)}, status=status)

@@ -1,15 +1,16 @@
 """Write and read result documents in JSON and YAML."""
 
 from collections.abc import Mapping, Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 import orjson
 import yaml
-from pydantic import ValidationError
+from pydantic import BaseModel, ValidationError
 
 from ...models.errors import InputError
-from ...models.plan import Comparison
 from .yaml_text import yaml_text
+
+_Model = TypeVar("_Model", bound=BaseModel)
 
 
 def as_json(document: Mapping[str, Any] | Sequence[Any], *, compact: bool = False) -> str:
@@ -58,13 +59,11 @@ def _parse(data: bytes) -> Any:
         raise yaml.YAMLError("a value is not a valid date, number or Boolean; put it in quotes") from None
 
 
-def comparison_in(name: str, document: Mapping[str, Any]) -> Comparison:
-    """Validate the document of a comparison; errors call it `name`."""
+def validated(name: str, command: str, model: type[_Model], document: object) -> _Model:
+    """Return a command's output as its model, or raise an InputError that names the first bad field."""
     try:
-        return Comparison.model_validate(document)
+        return model.model_validate(document)
     except ValidationError as error:
         first_error = error.errors()[0]
-        field = ".".join(map(str, first_error["loc"]))
-        raise InputError(
-            name, "", field, f"not valid output of `kubestow compare -o json`: {first_error['msg']}"
-        ) from None
+        message = f"not valid output of `kubestow {command} -o json`: {first_error['msg']}"
+        raise InputError(name, "", ".".join(map(str, first_error["loc"])), message) from None

@@ -21,6 +21,7 @@ from markupsafe import Markup
 from ... import __version__
 from ..changes.execution import TO_APPLY
 from ..rounds.comparison import running_totals
+from ..rounds.conditions import condition_text
 from ..simulation import outcome_rows
 from ..studies.summary import conclusion as study_conclusion
 from ..studies.tables import conclusion as statistics_conclusion
@@ -195,7 +196,7 @@ def simulation_page(simulated: Simulated, timelines: Mapping[str, Timeline] | No
         "runs": list(runs),
         "seconds": simulated.seconds,
         "seed": simulated.seed,
-        "notes": notes,
+        "notes": [*(f"conditional: {condition_text(item)}" for item in simulated.conditions), *notes],
     }
     charts = bool(series)
     return _page("simulation.html.j2", {"kind": "simulation", "timelines": series}, variables, charts=charts)

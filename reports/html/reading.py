@@ -5,30 +5,25 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final
 
-from pydantic import BaseModel, ConfigDict, Field, ValidationError
-from pydantic.alias_generators import to_camel
+from pydantic import BaseModel, Field
 
 from ...models.errors import InputError
 from ...models.plan import Comparison, Plan, Upgrade
-from ...models.plan_model import check_version
+from ...models.plan_model import PlanModel, check_version
 from ...models.results.consolidation import Consolidation
+from ...models.results.documents import SimulatedRun, SimulationSummary
 from ...models.results.drain import Drain
 from ...models.results.provision import Provision
 from ...models.results.rebalance import Rebalance
 from ...models.results.study import Study
 from ...models.results.what_if import WhatIf
+from ..files.document import validated
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-class _DocumentPart(BaseModel):
-    """Part of a document; unknown fields are kept."""
-
-    model_config = ConfigDict(alias_generator=to_camel, extra="allow")
-
-
-class DeviceEntry(_DocumentPart):
+class DeviceEntry(PlanModel):
     """A device in a plan's allocations."""
 
     request: str
@@ -37,7 +32,7 @@ class DeviceEntry(_DocumentPart):
     device: str
 
 
-class AllocationEntry(_DocumentPart):
+class AllocationEntry(PlanModel):
     """The allocation of one claim."""
 
     claim: str
@@ -45,65 +40,15 @@ class AllocationEntry(_DocumentPart):
     devices: tuple[DeviceEntry, ...]
 
 
-class AllocationList(_DocumentPart):
+class AllocationList(PlanModel):
     """A plan's device allocations."""
 
     allocations: tuple[AllocationEntry, ...]
 
 
-class RunPods(_DocumentPart):
-    """Pod counts of a run, by outcome."""
+class Simulated(SimulationSummary):
+    """A document of `kubestow simulate` that has a run to show."""
 
-    created: int
-    scheduled: int
-    waiting: int
-    deleted: int
-
-
-class WaitTimes(_DocumentPart):
-    """Seconds from creation to binding; None if no pod was bound."""
-
-    p50: float | None
-    p99: float | None
-    max: float | None
-
-
-class Attempts(_DocumentPart):
-    """Counts of all and of failed scheduling attempts."""
-
-    total: int
-    wasted: int
-
-
-class HintCounts(_DocumentPart):
-    """Counts of queueing hint calls and of Queue results."""
-
-    asked: int
-    queue: int
-
-
-class SimulatedRun(_DocumentPart):
-    """The summary of one scheduler's run (`simulation.summary`)."""
-
-    seconds: float
-    pods: RunPods
-    time_to_schedule: WaitTimes
-    attempts: Attempts
-    evictions: int
-    violations: int
-    fallbacks: int
-    node_hours: float
-    hints: HintCounts
-    notes: tuple[str, ...] = ()
-
-
-class Simulated(_DocumentPart):
-    """The document of `kubestow simulate`."""
-
-    scenario: str
-    title: str | None = None
-    seconds: float
-    seed: int
     runs: dict[str, SimulatedRun] = Field(min_length=1)
 
 
@@ -203,15 +148,9 @@ def _plans(document: BaseModel) -> tuple[Plan, ...]:
 
 def _validate(name: str, command: str, model: type[BaseModel], raw: Any) -> Document | ChangeAnswer:
     """Parse a document with its model. Plans and comparisons of plans are returned as `Rounds`."""
-    try:
-        document = model.model_validate(raw)
-        for plan in _plans(document):
-            AllocationList.model_validate({"allocations": plan.allocations})
-    except ValidationError as error:
-        first_error = error.errors()[0]
-        field = ".".join(map(str, first_error["loc"]))
-        message = f"not valid output of `kubestow {command} -o json`: {first_error['msg']}"
-        raise InputError(name, "", field, message) from None
+    document = validated(name, command, model, raw)
+    for plan in _plans(document):
+        validated(name, command, AllocationList, {"allocations": plan.allocations})
     if isinstance(document, Comparison):
         if document.hindsight is not None:
             raise InputError(name, "", "hindsight", "cannot be rendered; compare without --reschedule")

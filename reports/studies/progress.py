@@ -6,28 +6,21 @@ numbers.
 
 from __future__ import annotations
 
-import threading
-from typing import IO, TYPE_CHECKING, Final, Self
+from typing import IO, TYPE_CHECKING
 
-from rich.live import Live
 from rich.text import Text
 
 from ...models.results.study import ERROR
 from ...studies.pace import RunCounter
-from ..terminal.output import console
+from ..terminal.progress import ProgressReport
 from ..terminal.text import escape_unprintable
 
 if TYPE_CHECKING:
-    from types import TracebackType
-
     from ...studies.plan import Run
     from ...studies.rows import Solved
 
-_LOG_INTERVAL: Final = 15.0
-"""Seconds between lines about long runs if stderr is not a terminal."""
 
-
-class StudyProgress(RunCounter):
+class StudyProgress(RunCounter, ProgressReport):
     """A listener and context manager that shows a live block on a terminal.
 
     Other streams get a line per run, and periodic lines during long runs.
@@ -39,48 +32,22 @@ class StudyProgress(RunCounter):
     """
 
     def __init__(self, file: IO[str]) -> None:
-        super().__init__()
-        self._console = console(file)
-        self._live = Live(
-            get_renderable=lambda: Text(escape_unprintable(describe(self))),
-            console=self._console,
-            refresh_per_second=2,
-            transient=True,
-        )
-        self._ended = threading.Event()
-        self._thread = threading.Thread(target=self._log_periodically, daemon=True)
-
-    def __enter__(self) -> Self:
-        """Start the live display, or the thread that logs periodically."""
-        if self._console.is_terminal:
-            self._live.start()
-        else:
-            self._thread.start()
-        return self
-
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        """Stop writing."""
-        self._ended.set()
-        if self._console.is_terminal:
-            self._live.stop()
-        else:
-            self._thread.join()
+        RunCounter.__init__(self)
+        ProgressReport.__init__(self, file)
 
     def finished(self, run: Run, solved: Solved) -> None:
         """See `studies.execute.Listener`."""
         super().finished(run, solved)
         if not self._console.is_terminal:
-            self._write(f"{line(self, run, solved)}; {pace(self)}")
+            self._log(f"{line(self, run, solved)}; {pace(self)}")
         elif solved.rows[0].status == ERROR:
-            self._write(line(self, run, solved))
+            self._log(line(self, run, solved))
 
-    def _log_periodically(self) -> None:
-        while not self._ended.wait(_LOG_INTERVAL):
-            self._write("; ".join(describe(self).splitlines()))
+    def _line(self, start: float) -> Text:
+        text = escape_unprintable(describe(self))
+        return Text(text if self._console.is_terminal else f"kubestow: {'; '.join(text.splitlines())}")
 
-    def _write(self, message: str) -> None:
+    def _log(self, message: str) -> None:
         self._console.print(Text(f"kubestow: {escape_unprintable(message)}"), soft_wrap=True)
 
 

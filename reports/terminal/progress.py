@@ -3,6 +3,7 @@
 import threading
 import time
 from collections.abc import Callable
+from functools import partial
 from types import TracebackType
 from typing import IO, Final, NamedTuple, Self
 
@@ -109,7 +110,7 @@ class ProgressReport(Listener):
             with self._console.status("") as status:
                 self._repeat(interval, status.update, start)
         else:
-            self._repeat(interval, self._console.print, start)
+            self._repeat(interval, partial(self._console.print, soft_wrap=True), start)
 
     def _repeat(self, interval: float, show: Callable[[Text], None], start: float) -> None:
         show(self._line(start))

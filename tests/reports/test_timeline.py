@@ -25,7 +25,8 @@ def run_totals(**pods):
         "violations": 0,
         "fallbacks": 0,
         "nodeHours": 0.5,
-        "hints": {"asked": 0, "queue": 0},
+        "rounds": 0,
+        "hints": {"asked": 0, "queue": 0, "run": 0},
         "notes": ["a note"],
     }
 
@@ -165,3 +166,9 @@ def test_series_end_at_document_totals(scenario, tmp_path):
     }
     assert totals.evictions
     assert totals.attempts.wasted
+
+
+def test_page_shows_the_conditions_of_a_simulation():
+    document = simulation_document(greedy=run_totals()).model_dump(by_alias=True)
+    document["conditions"] = [{"cause": "not modelled: x", "pods": []}]
+    assert "conditional: not modelled: x" in simulation_page(read_document("simulation.json", document))
