@@ -18,6 +18,7 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.given import score_given
 from ..planners.comparison.what_if import with_daemons_and_budgets
+from ..planners.first_attempt import after_first_attempt
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
 from .rows import Solved, failed, failure_reason, run_fields
 
@@ -50,11 +51,11 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
     if instance.digest and digest != instance.digest:
         raise KubestowError(f"{instance.name}: has changed since the study started; start it again")
     limits = EvictionLimits(variant.max_evictions, variant.max_violations)
-    snapshot = replace(snapshot, limits=limits)
     if "kube_version" in variant.model_fields_set:
         snapshot = replace(snapshot, kube_version=variant.kube_version, release_note="")
     if variant.weight_by != "pods":
         snapshot = replace(snapshot, weight_by=variant.weight_by)
+    snapshot = replace(after_first_attempt(snapshot), limits=limits)
     return _apply_variant_changes(run, snapshot), digest
 
 
