@@ -38,9 +38,9 @@ class Trace:
     end : int
         The time of the last event, even if it does not affect scheduling (nanoseconds).
     notes : tuple of str
-        The kinds that do not affect scheduling, with how often each was applied.
+        The kinds that were skipped.
     unmodelled : tuple of str
-        The causes of conditions, for the other kinds that were skipped.
+        The causes of conditions, for those that could affect scheduling.
     """
 
     events: tuple[TimedEvent, ...]

@@ -114,9 +114,10 @@ class TraceReader:
         self._check_version(version)
 
     def notes(self) -> tuple[str, ...]:
-        """Return a note on the kinds that do not affect scheduling, if there are any."""
+        """Return notes on the kinds that were skipped."""
         kinds = ", ".join(f"{number} {kind}" for kind, number in sorted(self.ignored.items()))
-        return (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
+        ignored = (f"the trace has kinds that play no part: {kinds}",) if kinds else ()
+        return (*ignored, *self.unmodelled())
 
     def unmodelled(self) -> tuple[str, ...]:
         """Return the cause of a condition for each skipped kind that could affect scheduling."""

@@ -49,6 +49,7 @@ class AllocationList(PlanModel):
 class Simulated(SimulationSummary):
     """A document of `kubestow simulate` that has a run to show."""
 
+    title: str = ""
     runs: dict[str, SimulatedRun] = Field(min_length=1)
 
 

@@ -64,7 +64,7 @@ def test_round_has_pods_that_exist_at_given_time(trace, seconds, names):
     assert not any(item.spec.node_name for item in snapshot.pods)
     assert [item.name for item in snapshot.nodes] == ["n"]
     assert snapshot.now.timestamp() == START + (60 if seconds is None else seconds)
-    assert snapshot.notes[-1:] == ("the trace has kinds that play no part: 1 CronJob",)
+    assert snapshot.notes[-1:] == ("not modelled: the trace's kind CronJob",)
 
 
 def test_recreated_pod_is_not_treated_as_finished(tmp_path):
