@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 # The model's size is measured in pairs of a pod class and a node.
 _MAX_PAIRS: Final = 20_000  # a larger model is not worth solving
 _FEW_PAIRS: Final = 1_200  # a model up to this size is small, and gets the first turn
+# Other methods count the nodes of each offer. The encoders need an object for each, with its DaemonSet pods.
+_MAX_CANDIDATE_NODES: Final = 500
 # A first turn has a base time and a time for each pair. A small model also gets a share of the time limit.
 _BASE_SECONDS: Final = 1
 _SECONDS_PER_PAIR: Final = 2e-4
@@ -81,6 +83,13 @@ class BuyingState(PlannerState):
         """Whether the best plan or candidate places as many pods as any purchase."""
         return not any(self.gaps()[: len(self.provisioning.levels)])
 
+    def pairs_in_master(self) -> float:
+        """Return the size of the master problem; infinite if it would need too many candidate nodes."""
+        max_nodes = self.max_useful_nodes()
+        return (
+            inf if max_nodes is None or sum(max_nodes) > _MAX_CANDIDATE_NODES else self.master_size(max_nodes)
+        )
+
     def update_incumbent(self) -> None:
         """Give the incumbent the tier values of a new best plan, which a subclass's `evaluate` returns."""
         no_moves = Outcome()
@@ -114,22 +123,18 @@ class JointModel(Method):
     name = "CP-SAT"
     state: BuyingState
 
-    def _size(self) -> float:
-        max_nodes = self.state.max_useful_nodes()
-        return inf if max_nodes is None else self.state.master_size(max_nodes)
-
     def applies(self, tier: int) -> bool:
         """Whether the model is small enough, and this is the first open tier. It solves all tiers."""
-        return not any(self.state.gaps()[:tier]) and self._size() <= _MAX_PAIRS
+        return not any(self.state.gaps()[:tier]) and self.state.pairs_in_master() <= _MAX_PAIRS
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the model is small, and has had no turn."""
         statistics = self.state.tally(self.name)
-        return statistics.turns == 0 and self._size() <= _FEW_PAIRS
+        return statistics.turns == 0 and self.state.pairs_in_master() <= _FEW_PAIRS
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
-        size = self._size()
+        size = self.state.pairs_in_master()
         extra_for_small_model = (
             _SMALL_MODEL_SHARE * self.state.options.time_limit if size <= _FEW_PAIRS else 0
         )

@@ -41,7 +41,7 @@ def _challenge(state: BuyingState) -> None:
     if closing <= {Source.COUNTING, Source.PURCHASE_MASTER} or state.trial_seconds > seconds:
         return
     max_nodes = state.max_useful_nodes()
-    if max_nodes is None or state.master_size(max_nodes) > _MAX_PAIRS:
+    if max_nodes is None or state.pairs_in_master() > _MAX_PAIRS:
         return
     with state.turn_of("second opinion"):
         result, counts = state.master(max_nodes).search(Deadline.after(seconds))

@@ -607,3 +607,12 @@ def test_prefetch_runs_in_a_child_and_survives_its_loss():
         assert prefetch.result() != parent
     with spare_core.prefetching(lambda: os.getpid() == parent or os._exit(1), forked=True) as prefetch:
         assert prefetch.result() is True
+
+
+def test_master_problem_is_not_built_with_too_many_candidate_nodes(monkeypatch):
+    """One class gives few pairs, however many nodes its pods could use."""
+    monkeypatch.setattr(search_module, "methods", lambda state, _: [joint_search.JointModel(state)])
+    snapshot = cluster(ONE.times(10))
+    assert [each.name for each in run_provision(snapshot, groups(SMALL)).methods] == ["CP-SAT"]
+    monkeypatch.setattr(joint_search, "_MAX_CANDIDATE_NODES", 4)
+    assert run_provision(snapshot, groups(SMALL)).methods == ()
