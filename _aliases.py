@@ -236,6 +236,7 @@ MOVED: Final[dict[str, str]] = {
     "framework.measures": "framework.planning.measures",
     "planners.disruption.moves.batches": "framework.planning.moves.batches",
     "planners.disruption.moves.moving": "framework.planning.moves.moving",
+    "planners.disruption.rebalance.placement_moves": "planners.disruption.rebalance.order",
     "planners.disruption.rebalance.exhaustive_order": "planners.disruption.moves.sequence",
     "framework.runs.free_nodes": "framework.planning.free_nodes",
     "framework.runs.packing": "framework.planning.packing",

@@ -29,10 +29,8 @@ from ....solver.deadline import Deadline, OutOfTime, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method, search_lock_released
-from .decoding import outcome_of
 from .local_search import MoveLocalSearch
 from .node_choice import PACKING_GOALS, is_modelled
-from .placement_moves import moves_towards
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -148,10 +146,10 @@ class LocalMoves(Method):
             # way, the distance to its bound is the most by which the price can still fall.
             max_saving = search.costs[modelled_tier] - lower_bound
             # No plan has more moves than pods, so only the price decides when to stop.
-            if not _exchange_until(search, deadline, price=price - max_saving, n_moves=self._n_pods):
+            if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
                 self._try_relaxed_optimum(search, tier, deadline)
         else:  # The number of free nodes: keep trying exchanges at this price.
-            _exchange_until(search, deadline, price=price, n_moves=0)
+            search.exchange_nodes((price, 0), deadline)
 
     def _improve_moves(
         self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline
@@ -193,7 +191,7 @@ class LocalMoves(Method):
             # Exchanges get as long as the returns took, or all remaining time if no pod can return.
             end = min(Deadline.after(monotonic() - start), deadline) if had_pods_to_return else deadline
             price, _ = search.node_costs
-            has_exchanges_left = _exchange_until(search, end, price=price, n_moves=lower_bound)
+            has_exchanges_left = search.exchange_nodes((price, lower_bound), end)
             can_gain = had_pods_to_return or has_exchanges_left
 
     def _modelled_costs(self, value: ObjectiveVector) -> tuple[int, ...]:
@@ -212,34 +210,14 @@ class LocalMoves(Method):
         state, placement = self.state, search.placement
         start = monotonic()
         self._offered_costs = search.costs
-        outcome, end = outcome_of(state.problem, moves_towards(placement, state.deadline))
-        value = state.offer(outcome, end)
-        if search.costs < self._modelled_costs(value):  # the plan falls short of the placement
-            self._offer_with_waiting_pods(placement)
-            if search.costs < self._modelled_costs(state.incumbent.valuation):
-                moved_in_placement = placement.node != placement.origin
-                stayed_in_plan = _nodes_in(placement, outcome) == placement.origin
-                rejected = moved_in_placement & stayed_in_plan
-                placement.kernel_may_move[rejected] = False
-                self._load_best_plan(search)
-        self._planning_seconds = monotonic() - start + 1e-9  # never 0, which means "not measured"
-
-    def _offer_with_waiting_pods(self, placement: Placement) -> None:
-        """Offer a plan in which evicted pods may wait until others have left, as a swap requires."""
-        assert self.state.problem.mobility is not None
-        replacement_of, moved = self.state.problem.mobility.replacement_by_pod, placement.moved
-        victims = [old for old, new in replacement_of.items() if moved[placement.position[new]]]
-        changed = placement.node != placement.origin
+        moved, changed = placement.moved, placement.node != placement.origin
+        victims = [pod for pod, position in search.position.items() if moved[position]]
         places = zip(placement.pod_class[changed].tolist(), placement.node[changed].tolist(), strict=True)
-        self.state.offer_placement(victims, Counter(places), self.state.deadline)
-
-
-def _exchange_until(search: MoveLocalSearch, deadline: Deadline, *, price: int, n_moves: int) -> bool:
-    """Exchange nodes until the placement is cheaper than `price`, or costs that with at most `n_moves` moves.
-
-    Return False if no exchange is left to try.
-    """
-    return search.exchange_nodes((price, n_moves), deadline)
+        rejected = state.offer_placement(victims, Counter(places), state.deadline, placement.may_receive_pods)
+        if search.costs < self._modelled_costs(state.incumbent.valuation):  # the plan falls short
+            placement.kernel_may_move[[search.position[pod] for pod in rejected]] = False
+            self._load_best_plan(search)
+        self._planning_seconds = monotonic() - start + 1e-9  # never 0, which means "not measured"
 
 
 def _nodes_in(placement: Placement, plan: Outcome) -> Ints:

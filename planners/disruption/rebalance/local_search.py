@@ -143,13 +143,13 @@ class MoveLocalSearch(NodeExchange):
         # By node; the kernel's own array, so it is changed in place.
         self._in_use = placement.may_receive_pods
         # The position of each running pod in the placement's arrays.
-        self._position = {
+        self.position = {
             pod: placement.position[replacement]
             for pod, replacement in self._mobility.replacement_by_pod.items()
         }
         self._cohorts = self._find_cohorts()
-        placement.kernel_may_move[[self._position[pod] for cohort in self._cohorts for pod in cohort]] = False
-        self._eviction_limits = _EvictionLimits(self._mobility, self._position)
+        placement.kernel_may_move[[self.position[pod] for cohort in self._cohorts for pod in cohort]] = False
+        self._eviction_limits = _EvictionLimits(self._mobility, self.position)
         self._n_efforts_drawn = 0
 
     def _find_cohorts(self) -> list[list[int]]:
@@ -158,11 +158,9 @@ class MoveLocalSearch(NodeExchange):
         uncounted = capacities_of(self._problem).uncounted  # classes that the kernel's capacities omit
         cohorts: dict[int, list[int]] = defaultdict(list)
         for pod, replacement in self._mobility.replacement_by_pod.items():
-            if replacement in cohort_of or placement.pod_class[self._position[pod]] in uncounted:
+            if replacement in cohort_of or placement.pod_class[self.position[pod]] in uncounted:
                 cohorts[cohort_of.get(replacement, replacement)].append(pod)
-        return sorted(
-            cohorts.values(), key=lambda pods: -sum(placement.size[self._position[i]] for i in pods)
-        )
+        return sorted(cohorts.values(), key=lambda pods: -sum(placement.size[self.position[i]] for i in pods))
 
     @property
     def costs(self) -> tuple[int, ...]:
@@ -378,7 +376,7 @@ class MoveLocalSearch(NodeExchange):
         effort = self._next_effort()
         moved = np.flatnonzero(placement.moved & self._in_use[placement.origin] & placement.kernel_may_move)
         pod_sets = [[position] for position in self.random.permutation(moved).tolist()]
-        pod_sets += ([self._position[pod] for pod in cohort] for cohort in self._cohorts)
+        pod_sets += ([self.position[pod] for pod in cohort] for cohort in self._cohorts)
         for pods in pod_sets:
             if deadline.expired:
                 break

@@ -9,23 +9,26 @@ on each other, such as a gang. A *victim* is a running pod that is to be evicted
 from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
+from dataclasses import replace
 from itertools import chain
 from typing import TYPE_CHECKING
 
+from ....framework.planning.measures.group_rules import broken_groups
 from ....framework.planning.moves.batches import remove_pod
-from ....framework.state.moves import Bind
+from ....framework.state.moves import Bind, bound_nodes, pods_leaving
+from ....solver.deadline import NEVER
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.greedy_order import Batch, GreedyPass
 from ....solver.plans.apply import apply_moves, fits
 from ..moves.sequence import may_bind
-from .assignment import targets_of
+from .assignment import Relocations, targets_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
     from ....encoders.problem import Problem
     from ....framework.state.moves import Move
-    from .assignment import Relocations
+    from ....solver.deadline import Deadline
 
 
 def greedy_order(problem: Problem, target: Relocations, *, in_batches: bool = True) -> MoveOrder:
@@ -39,8 +42,25 @@ def greedy_order(problem: Problem, target: Relocations, *, in_batches: bool = Tr
     return order
 
 
+def closest_moves(problem: Problem, target: Relocations, deadline: Deadline) -> list[Move]:
+    """Order a heuristic's steps. If that fails, omit the pending pods, and then the moves that get stuck."""
+    order = MoveOrder(problem, target, deadline)
+    if order.run() and not broken_groups(problem.cluster, bound_nodes(order.moves), target.victims):
+        return order.moves
+    while not deadline.expired:
+        order = MoveOrder(problem, target, deadline, binds_pending=False)
+        order.run()
+        placed, evicted = bound_nodes(order.moves), set(pods_leaving(order.moves))
+        stuck = {i for i in evicted if order.targets.rules.replacement_of(i) not in placed}
+        stuck.update(i for group in broken_groups(problem.cluster, placed, evicted) for i in group.members)
+        if stuck.isdisjoint(evicted):
+            break
+        target = replace(target, victims=tuple(i for i in target.victims if i not in stuck))
+    return order.moves[: order.prefix_length]
+
+
 class MoveOrder(GreedyPass):
-    """An order under construction.
+    """An order under construction. It evicts no pod after its deadline.
 
     Attributes
     ----------
@@ -49,11 +69,20 @@ class MoveOrder(GreedyPass):
         The length of the longest prefix of the moves in which every evicted pod is replaced.
     """
 
-    def __init__(self, problem: Problem, target: Relocations, *, in_batches: bool) -> None:
+    def __init__(
+        self,
+        problem: Problem,
+        target: Relocations,
+        deadline: Deadline = NEVER,
+        *,
+        in_batches: bool = True,
+        binds_pending: bool = True,
+    ) -> None:
         super().__init__(problem, target.counts)
         self.targets = targets_of(problem, target)
         self.moves: list[Move] = []
         self.prefix_length = 0
+        self._deadline = deadline
         self._rules, self._in_batches = self.targets.rules, in_batches
         self._state = problem.state.copy()
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is incomplete
@@ -61,7 +90,7 @@ class MoveOrder(GreedyPass):
         # By class: the unbound replacements of evicted pods, and the unbound pending pods of the input.
         self._unbound: dict[int, deque[int]] = defaultdict(deque)
         self._pending: dict[int, deque[int]] = defaultdict(deque)
-        for pod in self.targets.pending:
+        for pod in self.targets.pending if binds_pending else ():
             self._pending[self.targets.class_of[pod]].append(pod)
         self._n_in_transit = 0
         self._of_class: dict[int, list[Batch]] = defaultdict(list)
@@ -153,6 +182,8 @@ class MoveOrder(GreedyPass):
 
         Return whether any pod was evicted.
         """
+        if self._deadline.expired:
+            return False
         victims = sorted(self._to_evict, key=lambda victim: (self._replacement_class(victim), victim))
         spare_bindings: dict[int, int] = {}  # by class: feasible bindings that no evicted pod waits for
         evicted = False

@@ -1,7 +1,7 @@
 """The node of each pod during rebalancing's local search, held in a state of the compiled kernel.
 
 The kernel enforces capacities, topology spread, pod affinity and host ports. The other constraints are left
-to the filters that turn a placement into a plan (`placement_moves`).
+to the filters that turn a placement into a plan (`order`).
 
 `OUT` as a node means that a pod is *absent*: it has no node. The kernel's `cost` array has these entries:
 

@@ -7,21 +7,25 @@ picks one of a pod's feasible nodes.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....framework.planning.moves.batches import empty_one_by_one, move_all
-from ....framework.planning.packing import first_node
+from ....framework.planning.moves.placement import place_replacements
+from ....framework.planning.packing import first_node, tightest_node
 from ....solver.deadline import NEVER
+from ....solver.plans.apply import apply_moves
+from ..moves.placing import preferring_nodes
 from .value import freed_nodes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....encoders.problem import Problem
-    from ....framework.definitions.arrays import Bools
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.planning.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
@@ -52,6 +56,49 @@ def empty_nodes_greedily(
         in_use = ~np.isin(np.arange(len(in_use)), only)
         nodes = ((node, pods) for node, pods in nodes if not in_use[node])
     return empty_one_by_one(mobility.rules, problem.state.copy(), nodes, in_use, choose, mobility.max_moves)
+
+
+def completed(
+    problem: Problem,
+    moves: list[Move],
+    places: Mapping[tuple[int, int], int],
+    in_use: Bools,
+    deadline: Deadline,
+) -> list[Move]:
+    """Extend a plan: empty the nodes that are not `in_use`, and place the pending pods.
+
+    Those first take the `places` of their class that are left, and then the best fit.
+    """
+    mobility, cluster, state = problem.mobility, problem.cluster, problem.state.copy()
+    assert mobility is not None
+    apply_moves(cluster, state, moves)
+    rules, in_use = mobility.rules, in_use.copy()
+    cohorts: dict[int, list[int]] = defaultdict(list)
+    for pod in rules.replacement_by_pod:
+        if (node := state.node_of[pod]) >= 0 and not in_use[node]:
+            cohorts[rules.cohort.get(pod, pod)].append(pod)
+    for pods in takewhile(lambda _: not deadline.expired, cohorts.values()):
+        state, steps = move_all(rules, state, pods, in_use, tightest_node)
+        moves += steps or ()
+        in_use[problem.state.node_of[pods]] |= steps is None
+    class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+
+    def planned_node(state: State, pod: int, nodes: Ints) -> int:
+        cls = class_of[pod]
+        planned = (n for n in nodes.tolist() if (cls, n) in places)
+        return next(
+            (n for n in planned if sum(class_of.get(i) == cls for i in state.pods_on(n)) < places[cls, n]), -1
+        )
+
+    for choice in (planned_node,) if deadline.expired else (planned_node, tightest_node):
+        # A pending pod is bound like a replacement that has no node to avoid.
+        pending = {
+            i: -1
+            for i in cluster.pending
+            if i in class_of and i not in rules.replacements and state.node_of[i] < 0
+        }
+        moves += place_replacements(rules, state, pending, preferring_nodes(choice, in_use))
+    return moves
 
 
 def try_moving(

@@ -26,9 +26,10 @@ from ....solver.search.state import Decoded
 from ...packing.planner_state import PlannerState
 from .assignment import match_evictions_to_bindings
 from .decoding import conflict_of, decode, outcome_of, replay_error
-from .order import greedy_order
+from .order import closest_moves
 from .relaxation import MoveRelaxation
 from .spread_rows import add_final_spread_rows
+from .starts import completed
 from .value import freed_nodes, pending_by_priority, value_of
 
 if TYPE_CHECKING:
@@ -90,12 +91,16 @@ class MoveState(PlannerState):
         max_placed = {tiers.scheduled(level): number for level, number in levels}
         return max_placed.get(name, max_points(cluster) if name == tiers.SCORES else 0)
 
-    def offer(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
+    def offer(
+        self, outcome: Outcome, end: State | None = None, *, may_be_invalid: bool = False
+    ) -> ObjectiveVector:
         """Evaluate a plan, and keep it if it is the best so far and passes the replay."""
         value = self.evaluate(outcome, end)
         if value.within_limits and value.costs < self.incumbent.valuation.costs:
             if error := replay_error(self.problem, outcome.moves):
-                _report_failed_replay(error)
+                if not may_be_invalid:
+                    with containing_errors():  # reports the error, and lets the search continue
+                        raise RuntimeError(f"a candidate plan failed its replay: {error}")
                 return replace(value, within_limits=False)  # so that the callers ignore the plan
             self.incumbent.offer(outcome, value)
             self.record_improvement(improved=True)
@@ -132,24 +137,27 @@ class MoveState(PlannerState):
         return ~freed_nodes(cluster, mobility, end)
 
     def offer_placement(
-        self, victims: Collection[int], counts: Mapping[tuple[int, int], int], deadline: Deadline
-    ) -> None:
-        """Order the moves of a heuristic's placement, and offer them if they replay.
+        self,
+        victims: Collection[int],
+        counts: Mapping[tuple[int, int], int],
+        deadline: Deadline,
+        in_use: Bools | None = None,
+    ) -> list[int]:
+        """Offer the plan that comes closest to a heuristic's placement; return the pods that could not move.
 
         `victims` are the pods to evict, and `counts` the pods to bind, by class and node. The two need not
-        match in number, nor follow the move rules.
+        match in number, nor follow the move rules. The nodes that are not `in_use` are to be emptied.
         """
         problem, mobility = self.problem, self.problem.mobility
         assert mobility is not None
         target = match_evictions_to_bindings(problem, victims, counts)
-        if target is not None and len(target.victims) <= mobility.max_moves and not deadline.expired:
-            order = greedy_order(problem, target)
-            # Of an incomplete order, keep the longest prefix in which every evicted pod is replaced.
-            moves = order.moves if order.is_complete else order.moves[: order.prefix_length]
-            outcome, end = outcome_of(problem, moves)
-            better = self.evaluate(outcome, end).costs < self.incumbent.valuation.costs
-            if better and not replay_error(problem, outcome.moves):
-                self.offer(outcome, end)
+        if target is None or len(target.victims) > mobility.max_moves or deadline.expired:
+            return []
+        in_use = np.ones(problem.cluster.n_nodes, dtype=np.bool_) if in_use is None else in_use
+        moves = completed(problem, closest_moves(problem, target, deadline), target.counts, in_use, deadline)
+        outcome, end = outcome_of(problem, moves)
+        self.offer(outcome, end, may_be_invalid=True)
+        return [pod for pod in target.victims if pod not in outcome.victims]
 
     @property
     def _order_seconds(self) -> float:
@@ -162,9 +170,3 @@ class MoveState(PlannerState):
         mobility = self.problem.mobility
         assert mobility is not None
         return value_of(self.problem.cluster, mobility, outcome, end, self.options.prefer)
-
-
-def _report_failed_replay(error: str) -> None:
-    """Report an internal error, and let the search continue."""
-    with containing_errors():
-        raise RuntimeError(f"a candidate plan failed its replay: {error}")

@@ -1,18 +1,27 @@
 """Turning a placement of local search into moves."""
 
+from collections import Counter
+
+import pytest
 from support.builders.lifecycle import MEMBER, cluster, gang, replicas
 from support.builders.what_if import node, pod, workload
 
 from kubestow.encoders.build import build_problem
+from kubestow.planners.disruption.rebalance.assignment import Relocations
 from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
-from kubestow.planners.disruption.rebalance.placement import Placement
-from kubestow.planners.disruption.rebalance.placement_moves import moves_towards
+from kubestow.planners.disruption.rebalance.order import closest_moves
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.solver.deadline import NEVER
-from kubestow.solver.kernel.search import run_task
 
 
-def test_gang_that_fails_in_first_pass_keeps_its_planned_nodes():
+@pytest.mark.parametrize(
+    "planned, reached",
+    [
+        pytest.param("cde", "cde", id="a gang waits until another pod has left its target"),
+        pytest.param("cce", "--e", id="a gang that does not fit stays, and the other pod moves"),
+    ],
+)
+def test_moves_come_as_close_to_placement_as_the_rules_allow(planned, reached):
     snapshot = cluster(
         *(node(name, cpu="4") for name in "abcde"),
         gang(2),
@@ -22,18 +31,15 @@ def test_gang_that_fails_in_first_pass_keeps_its_planned_nodes():
     )
     round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
-    placement = Placement(problem, run_task, seed=0)
-    # The gang is tried first, but its second member fits on d only after the other pod has left.
-    planned = {}
-    for name, target in {"web-0": "c", "web-1": "d", "other": "e"}.items():
-        replacement = round_.mobility.replacement_by_pod[round_.cluster.pod_index[f"shop/{name}"]]
-        planned[replacement] = round_.cluster.node_index[target]
-    nodes = placement.node.copy()
-    nodes[[placement.position[replacement] for replacement in planned]] = list(planned.values())
-    placement.assign(nodes)
+    victims = tuple(round_.cluster.pod_index[f"shop/{name}"] for name in ("web-0", "web-1", "other"))
+    replacements = [round_.mobility.replacement_by_pod[i] for i in victims]
+    class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
+    places = Counter(
+        (class_of[i], round_.cluster.node_index[name]) for i, name in zip(replacements, planned, strict=True)
+    )
 
-    moves = moves_towards(placement, NEVER)
+    moves = closest_moves(problem, Relocations(victims, places), NEVER)
 
     assert passes_replay(problem, moves)
-    outcome, _ = outcome_of(problem, moves)
-    assert outcome.placed == planned
+    _, end = outcome_of(problem, moves)
+    assert "".join("abcde-"[n] for n in end.node_of[replacements]) == reached
