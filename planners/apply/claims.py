@@ -10,7 +10,7 @@ import zlib
 from typing import TYPE_CHECKING, Any
 
 from ...models.kubernetes.meta import generated_name
-from .forms import patch_request, status_json_patch, status_patch, wait_request
+from .forms import patch_request, status_patch, wait_request
 from .places import Place
 from .request import Request
 
@@ -56,7 +56,7 @@ class Claims:
         self._consumers[key] = []
         self._allocated.discard(key)
         description = f"deallocate resource claim {key}"
-        yield status_json_patch(step_number, "deallocate", description, place, body)
+        yield patch_request(step_number, "deallocate", description, place, body, subresource="status")
 
     def before_binding(self, step_number: int, pod: TouchedPod) -> Iterator[Request]:
         """Yield the requests that allocate and reserve the claims of a pod that is about to be bound."""
@@ -123,8 +123,6 @@ class Claims:
                 f"create resource claim {owner.namespace}/{name} for extended resources of pod {pod.pod}"
             ),
             verb="create",
-            path=place.collection,
-            content_type="application/json",
             body={**document, "spec": claim.spec},
             place=place,
         )

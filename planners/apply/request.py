@@ -38,8 +38,6 @@ class Request(BaseModel):
         A one-line description.
     verb : str
         The API's verb.
-    path : str
-    content_type : str or None
     body : object or None
     expect : mapping or None
         For `get`: the required values of the object's fields, with null for an absent field. A mismatch
@@ -52,7 +50,7 @@ class Request(BaseModel):
     precondition : NodePrecondition or None
         For the check of a node: the state that it has to be in.
     place, subresource
-        The same object for kubectl.
+        The object's address.
     """
 
     model_config = ConfigDict(frozen=True)
@@ -61,8 +59,6 @@ class Request(BaseModel):
     action: str
     description: str
     verb: Verb
-    path: str
-    content_type: str | None = None
     body: Any = None
     expect: dict[str, Any] | None = None
     may_refuse: bool = False
@@ -71,6 +67,20 @@ class Request(BaseModel):
     precondition: NodePrecondition | None = None
     place: Place = Field(exclude=True)
     subresource: str = Field(default="", exclude=True)
+
+    @property
+    def path(self) -> str:
+        """The path to call."""
+        if self.subresource:
+            return f"{self.place.path}/{self.subresource}"
+        return self.place.collection if self.verb == "create" else self.place.path
+
+    @property
+    def content_type(self) -> str | None:
+        """The type of the body. A patch that is a list of operations is a JSON patch."""
+        if self.verb == "patch":
+            return f"application/{'json' if isinstance(self.body, list) else 'strategic-merge'}-patch+json"
+        return None if self.body is None else "application/json"
 
     def document(self) -> Mapping[str, Any]:
         """Return the request as a JSON value, omitting unused fields except body and wait."""

@@ -27,7 +27,6 @@ if TYPE_CHECKING:
     from ...models.plan import Plan, Step
     from ...models.plan_objects import TouchedPod
 
-_JSON = "application/json"
 _PODS = "pods"
 
 
@@ -69,7 +68,6 @@ class _RequestBuilder:
                 action="check",
                 description=f"check that node {node.node} and its pods are as planned",
                 verb="get",
-                path=place.path,
                 expect={"metadata": {"name": node.node}},
                 precondition=node,
                 place=place,
@@ -104,7 +102,6 @@ class _RequestBuilder:
             description=f"check that pod {pod.pod} has the planned UID"
             + (" and is pending" if is_pending else ""),
             verb="get",
-            path=place.path,
             expect=expect,
             place=place,
         )
@@ -136,8 +133,6 @@ class _RequestBuilder:
                 description=f"evict pod {pod.pod}"
                 + (f", which {pod.budgets[0]} refuses" if pod.refused else ""),
                 verb="create",
-                path=f"{place.path}/eviction",
-                content_type=_JSON,
                 body={
                     "apiVersion": "policy/v1",
                     "kind": "Eviction",
@@ -161,15 +156,15 @@ class _RequestBuilder:
         summary = f"mark pod {pod.pod} as preempted"
         status = {"conditions": [condition]}
         # The action "mark" only sets this condition, and is not the `mark` of a step.
-        yield status_patch(number, "mark", summary, place, pod.uid, status, if_refused=uses_eviction_api)
+        yield status_patch(
+            number, "mark", summary, place, pod.uid, status, only_if_eviction_refused=uses_eviction_api
+        )
         yield Request(
             step=number,
             action="delete",
             description=f"delete pod {pod.pod}"
             + ("" if uses_eviction_api else f" of {len(pod.budgets)} PDBs"),
             verb="delete",
-            path=place.path,
-            content_type=_JSON,
             body={"apiVersion": "v1", "kind": "DeleteOptions", **options},
             only_if_eviction_refused=uses_eviction_api,
             place=place,
@@ -188,8 +183,6 @@ class _RequestBuilder:
             action="bind",
             description=f"bind pod {pod.pod} to node {node}",
             verb="create",
-            path=f"{place.path}/binding",
-            content_type=_JSON,
             body={
                 "apiVersion": "v1",
                 "kind": "Binding",

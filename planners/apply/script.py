@@ -21,10 +21,6 @@ if TYPE_CHECKING:
 
     from .request import Request, Until
 
-_PATCH_TYPES: Final = {
-    "application/strategic-merge-patch+json": "strategic",
-    "application/json-patch+json": "json",
-}
 
 # For each kind of wait: the JSONPath to poll, and whether its value must become equal to a text ("is") or
 # differ from it ("not"). `_arguments` supplies the text.
@@ -192,7 +188,7 @@ def _arguments(request: Request) -> list[str]:
         return [*target, " ".join(path for path, _ in fields), " ".join(value for _, value in fields)]
     body = json.dumps(request.body, ensure_ascii=False, separators=(",", ":"))
     if request.verb == "patch":
-        return [*target, request.subresource, _PATCH_TYPES[str(request.content_type)], body]
+        return [*target, request.subresource, "json" if isinstance(request.body, list) else "strategic", body]
     # With 1, `evict` goes on if a PodDisruptionBudget refuses, because the plan expects that.
     refusal_flag = [str(int(request.may_refuse))] if request.action == "evict" else []
     return [request.path, body, *refusal_flag]

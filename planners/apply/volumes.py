@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from .forms import JSON_PATCH, patch_request, wait_request
+from .forms import patch_request, wait_request
 from .places import Place
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def _reserve_volume(number: int, claim: TouchedVolumeClaim) -> Request:
         {"op": "add", "path": "/spec/claimRef", "value": reference},
     ]
     description = f"reserve volume {claim.volume} for volume claim {claim.claim}"
-    return patch_request(number, "reserve", description, place, body, content_type=JSON_PATCH)
+    return patch_request(number, "reserve", description, place, body)
 
 
 def _select_node(number: int, claim: TouchedVolumeClaim) -> Request:

@@ -36,10 +36,10 @@ def requests_with_text(text):
         Place("resource.k8s.io/v1", "resourceclaims", "n", text),
     )
     common = {"step": 0, "description": text}
-    create = {"verb": "create", "path": f"/{text}", "content_type": "application/json", "body": {"a": text}}
+    create = {"verb": "create", "body": {"a": text}}
     binding = {"metadata": {"uid": text}, "target": {"name": text}}
     return [
-        Request(**common, action="check", verb="get", path="/p", place=pod_place,
+        Request(**common, action="check", verb="get", place=pod_place,
                 expect={"metadata": {"uid": text}}),
         Request(**common, **create, action="evict", may_refuse=True, place=pod_place),
         Request(
@@ -47,9 +47,9 @@ def requests_with_text(text):
             only_if_eviction_refused=True, place=pod_place,
         ),
         Request(**common, **{**create, "body": binding}, action="bind", place=pod_place),
-        Request(**common, action="allocate", verb="patch", path="/c", body={"a": text}, place=claim,
-                content_type="application/json-patch+json", subresource="status"),
-        Request(**common, action="wait", verb="get", path="/p", place=pod_place,
+        Request(**common, action="allocate", verb="patch", body={"a": text}, place=claim,
+                subresource="status"),
+        Request(**common, action="wait", verb="get", place=pod_place,
                 wait=Wait(until="gone", uid=text)),
     ]  # fmt: skip
 
