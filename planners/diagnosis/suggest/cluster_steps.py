@@ -10,7 +10,6 @@ pending pod harder to place, and `may_harm_subject` says the same of the subject
 
 from __future__ import annotations
 
-from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -18,6 +17,7 @@ from ....framework.rules.budgets import budgets
 from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod
 from ....models.lifecycle.budget_status import with_disruptions_allowed
+from ..edits import at, set_to
 from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
 
@@ -25,7 +25,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....models.kubernetes.node import Node
-    from ....models.kubernetes.resource_api import ResourceClaim
     from ....models.snapshot import Snapshot
     from .step import StepInputs
 
@@ -42,29 +41,25 @@ def cluster_steps(inputs: StepInputs) -> Iterator[Step]:
 
 
 def _uncordon_steps(inputs: StepInputs) -> Iterator[Step]:
-    cost = inputs.costs.of(step_costs.UNCORDON)  # None if this kind of step is disabled
     # A cordoned node is tainted. Without the taint, it counts in spread constraints that honour taints, and
     # may lower their minimum.
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
     may_harm_subject = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
-    if cost is not None:
-        for node in inputs.snapshot.nodes:
-            if node.spec.unschedulable:
-                yield Step(
-                    kind=step_costs.UNCORDON,
-                    object=f"Node {node.name}",
-                    text="uncordon it",
-                    cost=cost,
-                    series=f"{step_costs.UNCORDON} {node.name}",
-                    change=CordonNode(node.name, on=False),
-                    may_harm=may_harm,
-                    may_harm_subject=may_harm_subject,
-                )
+    for node in inputs.snapshot.nodes:
+        if node.spec.unschedulable:
+            yield Step(
+                kind=step_costs.UNCORDON,
+                object=f"Node {node.name}",
+                text="uncordon it",
+                series=f"{step_costs.UNCORDON} {node.name}",
+                change=CordonNode(node.name, on=False),
+                may_harm=may_harm,
+                may_harm_subject=may_harm_subject,
+            )
 
 
 def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that force-deletes each terminating pod."""
-    cost = inputs.costs.of(step_costs.TERMINATING)
     cluster = inputs.subject.cluster
     # PDBs are recounted without the pod, and may then allow fewer disruptions. The pod may also be the one
     # that satisfies a pending pod's required affinity.
@@ -73,12 +68,11 @@ def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
     may_harm_subject = affects_pdbs or any(info.terms.required_affinity for info in inputs.subject.infos)
     for v in cluster.bound:
         info = cluster.pods[v]
-        if info.terminating and cost is not None:
+        if info.terminating:
             yield Step(
                 kind=step_costs.TERMINATING,
                 object=f"Pod {info.key}",
                 text=f"force-delete it from {cluster.node_names[info.initial_node]}: it is terminating",
-                cost=cost,
                 series=f"{step_costs.TERMINATING} {info.key}",
                 change=DeletePod(f"pod/{info.key}"),
                 may_harm=may_harm,
@@ -87,36 +81,21 @@ def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
 
 
 def _deallocate_steps(inputs: StepInputs) -> Iterator[Step]:
-    cost = inputs.costs.of(step_costs.DEALLOCATE)
-    if cost is not None:
-        for claim in inputs.snapshot.resource_claims:
-            if claim.status.allocation is not None and not claim.status.reserved_for:
-                yield Step(
-                    kind=step_costs.DEALLOCATE,
-                    object=f"ResourceClaim {claim.key}",
-                    text="deallocate it: no pod uses it",
-                    cost=cost,
-                    series=f"{step_costs.DEALLOCATE} {claim.key}",
-                    lift=partial(_deallocated, claim.key),
-                )
-
-
-def _deallocated(key: str, snapshot: Snapshot) -> Snapshot:
-    def freed(claim: ResourceClaim) -> ResourceClaim:
-        if claim.key != key:
-            return claim
-        return claim.model_copy(update={"status": claim.status.model_copy(update={"allocation": None})})
-
-    return replace(snapshot, resource_claims=tuple(map(freed, snapshot.resource_claims)))
+    for claim in inputs.snapshot.resource_claims:
+        if claim.status.allocation is not None and not claim.status.reserved_for:
+            yield Step(
+                kind=step_costs.DEALLOCATE,
+                object=f"ResourceClaim {claim.key}",
+                text="deallocate it: no pod uses it",
+                series=f"{step_costs.DEALLOCATE} {claim.key}",
+                lift=at("resource_claims", at("status.allocation", set_to(None), key=claim.key)),
+            )
 
 
 def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield steps that allow more disruptions in the PodDisruptionBudgets of evictable pods."""
-    cost = inputs.costs.of(step_costs.BUDGET)
     cluster = inputs.subject.cluster
     evictable = [cluster.pod_index[key] for key in sorted(inputs.movable) if key in cluster.pod_index]
-    if cost is None:
-        return
     max_extra_disruptions = inputs.costs.budget
     for budget in budgets(cluster):
         if not any(budget.charges(cluster, v) for v in evictable):
@@ -127,7 +106,7 @@ def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
                 kind=step_costs.BUDGET,
                 object=f"PodDisruptionBudget {budget.key}",
                 text=f"disruptions allowed {allowed} instead of {budget.allowed}",
-                cost=cost * extra,
+                units=extra,
                 series=f"{step_costs.BUDGET} {budget.key}",
                 level=extra,
                 lift=partial(with_disruptions_allowed, {budget.key}, allowed),
@@ -136,9 +115,6 @@ def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
 
 def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that adds one node of each node group; without groups, a copy of each distinct node."""
-    cost = inputs.costs.of(step_costs.ADD_NODE)
-    if cost is None:
-        return
     # The node gets DaemonSet pods, which a PDB may count as not yet healthy. It may also be a new, empty
     # domain of any spread constraint.
     affects_pdbs = bool(inputs.snapshot.daemon_sets and inputs.snapshot.pod_disruption_budgets)
@@ -160,7 +136,6 @@ def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
             kind=step_costs.ADD_NODE,
             object=description,
             text=text,
-            cost=cost,
             series=f"{step_costs.ADD_NODE} {source}",
             change=AddNodes(source),
             may_harm=may_harm,

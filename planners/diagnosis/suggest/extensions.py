@@ -58,10 +58,6 @@ class IncrementalTrials:
         self.seconds_left = trials.seconds_left
         self.unvalidated_round = trials.unvalidated_round
 
-    def candidates(self, inputs: StepInputs, menu: Menu) -> list[tuple[Step, ...]]:
-        """Return the sets to try, cheapest first."""
-        return candidates(inputs, menu, self._before)
-
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Return FEASIBLE if the plan can be extended after the steps, and OPEN otherwise."""
         helps = self.run(tuple(steps)).outcome is TrialOutcome.HELPS

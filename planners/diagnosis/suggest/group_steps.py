@@ -7,24 +7,20 @@ from __future__ import annotations
 
 import re
 from bisect import bisect_left, bisect_right
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.rules.groups import groups
 from ....models.inputs import step_costs
 from ....models.kubernetes.kueue import KueueTopology
-from ....models.kubernetes.scheduling import SchedulingConstraints
-from ..why.reasons.base import on_specs
-from ..why.reasons.queue import on_group
+from ..edits import TOPOLOGY, at, dropping, in_turn, on_group, on_pods, set_to
 from .step import Step
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ....framework.rules.groups import Group
-    from ....models.kubernetes.pod import PodSpec
     from ....models.kubernetes.scheduling import GroupSpec
-    from ....models.snapshot import Snapshot
+    from ..why.reasons.base import Lift
     from .step import StepInputs
 
 _LOCATION: Final = re.compile(r"topology|(zone|region|block|rack|row|spine|leaf|datacenter|clique)(-?id)?$")
@@ -48,8 +44,7 @@ def _affects_only_subject(inputs: StepInputs, group: Group) -> bool:
 
 
 def _min_count_steps(inputs: StepInputs, group: Group) -> Iterator[Step]:
-    cost = inputs.costs.of(step_costs.MIN_COUNT)
-    if cost is None or group.min_count is None:
+    if group.min_count is None:
         return
     # With a minCount above its members, the gang would still never start.
     highest = min(group.min_count - 1, len(group.members))
@@ -58,57 +53,33 @@ def _min_count_steps(inputs: StepInputs, group: Group) -> Iterator[Step]:
             kind=step_costs.MIN_COUNT,
             object=f"PodGroup {group.key}",
             text=f"minCount {count} instead of {group.min_count}",
-            cost=cost * (group.min_count - count),
+            units=group.min_count - count,
             series=f"{step_costs.MIN_COUNT} {group.key}",
             level=level,
             subject_only=_affects_only_subject(inputs, group),
-            lift=partial(on_group, group.key, partial(_with_min_count, count)),
+            lift=on_group(group.key, at("scheduling_policy.gang.min_count", set_to(count))),
         )
-
-
-def _with_min_count(count: int, spec: GroupSpec) -> dict[str, Any]:
-    policy = spec.scheduling_policy
-    if policy.gang is None:
-        return {}
-    gang = policy.gang.model_copy(update={"min_count": count})
-    return {"scheduling_policy": policy.model_copy(update={"gang": gang})}
 
 
 # -- topology --
 
 
 def _topology_steps(inputs: StepInputs, group: Group, key: str) -> Iterator[Step]:
-    """Yield a step that replaces a topology key with a wider one, and a step that drops it, if enabled."""
-    wider = _next_wider_key(inputs, key)
-    drop_cost = inputs.costs.of(step_costs.TOPOLOGY_DROPPED)
-    widen_cost = None if wider is None else inputs.costs.of(step_costs.TOPOLOGY_WIDER)
-    options: list[tuple[str, int, str, str | None]] = []
-    if wider is not None and widen_cost is not None:
-        description = f"the whole group in one {wider} instead of one {key}"
-        options.append((step_costs.TOPOLOGY_WIDER, widen_cost, description, wider))
-    if drop_cost is not None:
-        description = f"let the group span more than one {key}"
-        options.append((step_costs.TOPOLOGY_DROPPED, drop_cost, description, None))
-    for level, (kind, cost, text, new_key) in enumerate(options, start=1):
+    """Yield a step that replaces a topology key with a wider one, and a step that drops it."""
+    options = [(step_costs.TOPOLOGY_DROPPED, f"let the group span more than one {key}", dropping(key=key))]
+    if wider := _next_wider_key(inputs, key):
+        text = f"the whole group in one {wider} instead of one {key}"
+        options.insert(0, (step_costs.TOPOLOGY_WIDER, text, at("key", set_to(wider), key=key)))
+    for level, (kind, text, change) in enumerate(options, start=1):
         yield Step(
             kind=kind,
             object=f"PodGroup {group.key}",
             text=text,
-            cost=cost,
             series=f"topology {group.key} {key}",
             level=level,
             subject_only=_affects_only_subject(inputs, group),
-            lift=partial(on_group, group.key, partial(_with_topology_key, key, new_key)),
+            lift=on_group(group.key, at(TOPOLOGY, change)),
         )
-
-
-def _with_topology_key(key: str, new_key: str | None, spec: GroupSpec) -> dict[str, Any]:
-    constraints = [
-        item if item.key != key else item.model_copy(update={"key": new_key})
-        for item in spec.scheduling_constraints.topology
-        if item.key != key or new_key is not None
-    ]
-    return {"scheduling_constraints": SchedulingConstraints(topology=tuple(constraints))}
 
 
 def _next_wider_key(inputs: StepInputs, key: str) -> str | None:
@@ -144,9 +115,6 @@ def priority_steps(inputs: StepInputs) -> Iterator[Step]:
 
     Among priorities with the same rank, a PriorityClass's value is preferred, then the lowest.
     """
-    cost = inputs.costs.of(step_costs.PRIORITY)
-    if cost is None:
-        return
     subject, pods = inputs.subject, inputs.subject.cluster.pods
     current = max(info.priority for info in subject.infos)
     others = [info for info in pods if info.key not in subject.keys]
@@ -188,27 +156,21 @@ def priority_steps(inputs: StepInputs) -> Iterator[Step]:
             kind=step_costs.PRIORITY,
             object=subject.name,
             text=f"priority {value}{class_suffix} instead of {current}",
-            cost=cost,
             series=step_costs.PRIORITY,
             level=level,
-            lift=partial(_with_priority, subject.keys, group, value, classes.get(value)),
+            lift=_with_priority(subject.keys, group, value, classes.get(value)),
         )
 
 
-def _with_priority(
-    keys: frozenset[str], group: Group | None, value: int, name: str | None, snapshot: Snapshot
-) -> Snapshot:
+def _with_priority(keys: frozenset[str], group: Group | None, value: int, name: str | None) -> Lift:
     """Give the pods `keys` the priority `value` and the PriorityClass `name`.
 
     Their `group` gets them too, if its spec sets a priority.
     """
-    changed = {"priority": value, "priority_class_name": name}
+    change = in_turn(at("priority", set_to(value)), at("priority_class_name", set_to(name)))
 
-    def in_spec(spec: PodSpec) -> dict[str, Any]:
-        return changed
+    def in_group(spec: GroupSpec) -> Any:
+        return spec if spec.priority is None and spec.priority_class_name is None else change(spec)
 
-    def in_group(spec: GroupSpec) -> dict[str, Any]:
-        return {} if spec.priority is None and spec.priority_class_name is None else changed
-
-    snapshot = on_specs(keys, in_spec)(snapshot)
-    return snapshot if group is None else on_group(group.key, in_group, snapshot)
+    in_pods = on_pods(keys, at("spec", change))
+    return in_pods if group is None else in_turn(in_pods, on_group(group.key, in_group))

@@ -24,7 +24,7 @@ from ....solver.backends.cpsat import cp_solver
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from .step import Menu, Step, StepLevels
+    from .step import Menu, Step
 
 
 class MasterProblem:
@@ -69,7 +69,7 @@ class MasterProblem:
         """Rule out the sets that have none of these steps."""
         self._model.add_bool_or([self._selected[step] for step in steps])
 
-    def rule_out(self, levels: StepLevels, fixed_series: Collection[str]) -> None:
+    def rule_out(self, levels: Counter[str], fixed_series: Collection[str]) -> None:
         """Rule out the sets that exceed a failed trial's `levels` in no series.
 
         A set is ruled out only if it also has exactly the trial's level in each of `fixed_series`.
@@ -77,7 +77,7 @@ class MasterProblem:
         # A remaining set takes a higher step in any series, or omits the trial's step of a fixed series.
         differences: list[cp_model.LiteralT] = []
         for step, selected in self._selected.items():
-            trial_level = levels.level(step.series)
+            trial_level = levels[step.series]
             if step.level > trial_level:
                 differences.append(selected)
             elif step.series in fixed_series and step.level == trial_level:

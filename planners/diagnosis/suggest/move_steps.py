@@ -41,11 +41,8 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     Pods that help only together with other steps, such as a toleration for their node, come last.
     The steps share one series, so at most one of them is taken.
     """
-    cost, cluster = inputs.costs.of(step_costs.MOVE), inputs.subject.cluster
-    if cost is None:
-        return
-    pods = pods_with_profile(inputs)
-    if not pods:
+    cluster, pods = inputs.subject.cluster, pods_with_profile(inputs)
+    if not pods or inputs.costs.of(step_costs.MOVE) is None:
         return
     state = State.initial(cluster)
     eligible = framework_for(cluster, pods[0]).static_mask(pods[0])
@@ -62,7 +59,6 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
             kind=step_costs.MOVE,
             object=f"Pod {info.key}",
             text=f"move it from {cluster.node_names[info.initial_node]} to another node",
-            cost=cost,
             series=step_costs.MOVE,
             level=level,
             change=DeletePod(f"pod/{info.key}", evict=True),

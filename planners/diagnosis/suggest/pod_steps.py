@@ -6,16 +6,15 @@ The *subject* is the pending pod or group in question. A *reason* is one rule th
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
-from ....framework.index.taints import HARD_EFFECTS, tolerates
 from ....framework.rules.spread import hard_constraints
 from ....models.inputs import step_costs
 from ....models.kubernetes.queueing import NO_FLAVOR, UNQUEUED
 from ....models.lifecycle.daemons import is_daemon
+from ....models.node_matching import first_untolerated
+from ..edits import SPREAD, at, on_specs, set_to
 from ..why.reasons import reasons_of
-from ..why.reasons.base import on_specs
 from ..why.spread_counts import spread_counts
 from .step import Step
 from .workload_steps import flavor_steps
@@ -25,7 +24,7 @@ if TYPE_CHECKING:
 
     from ....framework.index.podinfo import PodInfo
     from ....framework.rules.spread import SpreadConstraint
-    from ....models.kubernetes.pod import PodSpec, TopologySpreadConstraint
+    from ....models.kubernetes.pod import TopologySpreadConstraint
     from ..why.reasons import Reason
     from .step import StepInputs
 
@@ -83,10 +82,9 @@ def _honours_affinity(constraint: SpreadConstraint) -> bool:
 
 
 def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
-    """Yield the step that removes the rule of a reason, if there is such a step and it is enabled."""
+    """Yield the step that removes the rule of a reason, if there is such a step."""
     step_kind = _STEP_KIND_BY_REASON.get(reason.kind)
-    cost = None if step_kind is None else inputs.costs.of(step_kind)
-    if step_kind is None or cost is None or not _may_be_removed(inputs, reason):
+    if step_kind is None or not _may_be_removed(inputs, reason):
         return
     # A taint belongs to a node, but the step adds a toleration to the subject.
     changed_object = inputs.subject.name if reason.kind == "taint" else reason.object
@@ -109,7 +107,6 @@ def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
         kind=step_kind,
         object=changed_object,
         text=_removal_text(reason),
-        cost=cost,
         series=f"{step_kind} {reason.object} {reason.field} {reason.text}",
         subject_only=True,
         lift=reason.lift,
@@ -173,57 +170,48 @@ def _spread_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
         return
     for parsed in hard_constraints(cluster, info.index):
         key = parsed.topology_key
-        for kind, level, text, fields in _spread_edits(inputs, info, constraints[parsed.index], parsed):
+        for kind, level, text, (field, value) in _spread_edits(
+            inputs, info, constraints[parsed.index], parsed
+        ):
             # Counting fewer pods or nodes can also lower the minimum.
             may_harm = kind in (step_costs.MATCH_LABEL_KEYS, step_costs.NODE_TAINTS_POLICY)
-            if (cost := inputs.costs.of(kind)) is not None:
-                yield Step(
-                    kind=kind,
-                    object=inputs.class_name(info),
-                    text=f"{text} over {key}",
-                    cost=cost * level if kind == step_costs.MAX_SKEW else cost,
-                    series=f"{kind} {info.key} {parsed.index}",
-                    level=level,
-                    subject_only=True,
-                    lift=on_specs(inputs.subject.keys_of_class(info), partial(_with_fields, key, fields)),
-                    may_harm=may_harm,
-                    may_harm_subject=may_harm,
-                )
+            change = at(field, set_to(value), topology_key=key, is_hard=True)
+            yield Step(
+                kind=kind,
+                object=inputs.class_name(info),
+                text=f"{text} over {key}",
+                units=level if kind == step_costs.MAX_SKEW else 1,
+                series=f"{kind} {info.key} {parsed.index}",
+                level=level,
+                subject_only=True,
+                lift=on_specs(inputs.subject.keys_of_class(info), SPREAD, change),
+                may_harm=may_harm,
+                may_harm_subject=may_harm,
+            )
 
 
 def _spread_edits(
     inputs: StepInputs, info: PodInfo, constraint: TopologySpreadConstraint, parsed: SpreadConstraint
-) -> Iterator[tuple[str, int, str, dict[str, Any]]]:
-    """Yield the kind, level, text and changed fields of each step."""
+) -> Iterator[tuple[str, int, str, tuple[str, Any]]]:
+    """Yield the kind, level, text and changed field, with its value, of each step."""
     cluster = inputs.subject.cluster
     if (old := parsed.min_domains) > 1:
         # Down to the eligible domains; then to 1, which also suits other steps that leave fewer of them.
         domains = len(spread_counts(cluster, info.index, parsed.index)["domains"])
         for level, new in enumerate((domains, 1) if 1 < domains < old else (1,), start=1):
-            yield step_costs.MIN_DOMAINS, level, f"minDomains {new} instead of {old}", {"min_domains": new}
+            yield step_costs.MIN_DOMAINS, level, f"minDomains {new} instead of {old}", ("min_domains", new)
     for level in range(1, inputs.costs.max_skew + 1):
         new = parsed.max_skew + level
-        yield step_costs.MAX_SKEW, level, f"maxSkew {new} instead of {parsed.max_skew}", {"max_skew": new}
+        yield step_costs.MAX_SKEW, level, f"maxSkew {new} instead of {parsed.max_skew}", ("max_skew", new)
     if _REVISION_LABEL in info.labels and constraint.label_selector and not _mentions_revision(constraint):
-        keys = {"match_label_keys": (*constraint.match_label_keys, _REVISION_LABEL)}
+        keys = ("match_label_keys", (*constraint.match_label_keys, _REVISION_LABEL))
         yield step_costs.MATCH_LABEL_KEYS, 1, f"matchLabelKeys {_REVISION_LABEL} for the spread", keys
-    taints = {taint for node in cluster.nodes for taint in node.spec.taints if taint.effect in HARD_EFFECTS}
-    if not honours_taints(parsed) and not all(
-        any(tolerates(t, taint, cluster.gates) for t in info.pod.spec.tolerations) for taint in taints
-    ):
-        policy = {"node_taints_policy": "Honor"}
+    taints = tuple({taint for node in cluster.nodes for taint in node.spec.taints})
+    if not honours_taints(parsed) and first_untolerated(taints, info.pod.spec.tolerations, cluster.gates):
+        policy = ("node_taints_policy", "Honor")
         yield step_costs.NODE_TAINTS_POLICY, 1, "nodeTaintsPolicy Honor for the spread", policy
 
 
 def _mentions_revision(constraint: TopologySpreadConstraint) -> bool:
     """Whether any field of a constraint, such as its selector or matchLabelKeys, names the revision label."""
     return _REVISION_LABEL in str(constraint.to_manifest())
-
-
-def _with_fields(key: str, fields: dict[str, Any], spec: PodSpec) -> dict[str, Any]:
-    """Return the spec update that sets some fields of the hard spread constraint over `key`."""
-    constraints = tuple(
-        item.model_copy(update=fields) if item.topology_key == key and item.is_hard else item
-        for item in spec.topology_spread_constraints
-    )
-    return {"topology_spread_constraints": constraints}

@@ -33,9 +33,9 @@ def quota_steps(inputs: StepInputs) -> Iterator[Step]:
     The first raises the quotas enough for the subject, and the second enough for all pending pods that
     compete for them.
     """
-    cluster, cost = inputs.subject.cluster, inputs.costs.of(step_costs.QUOTA)
+    cluster = inputs.subject.cluster
     quotas = State.initial(cluster).quotas if inputs.snapshot.quotas else None
-    if cost is None or quotas is None:
+    if quotas is None:
         return
     pods = pods_starting_together(cluster, inputs.subject.pods[0])
     all_demands = demands(cluster, cluster.pending)
@@ -50,7 +50,6 @@ def quota_steps(inputs: StepInputs) -> Iterator[Step]:
                 kind=step_costs.QUOTA,
                 object=increases[0].quota.owner,
                 text="",  # set with the increases
-                cost=cost,
                 series=f"{step_costs.QUOTA} {sorted(roots)}",
                 level=level,
             )

@@ -8,9 +8,9 @@ result. `Step` explains the fields of a step.
 from __future__ import annotations
 
 import math
+from bisect import bisect_left
 from dataclasses import replace
 from fractions import Fraction
-from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -20,7 +20,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.index.shortfalls import format_rounded_amount
 from ....framework.state.state import State
 from ....models.inputs import step_costs
-from ..why.reasons.base import on_specs
+from ..edits import CONTAINERS, Edit, at, in_turn, on_pods
 from .step import RequestRange, Step
 from .templates import injected_containers
 
@@ -28,7 +28,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
     from ....framework.index.podinfo import PodInfo
-    from ....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
     from ....models.snapshot import Snapshot
     from .step import StepInputs
 
@@ -63,9 +62,6 @@ def request_steps(inputs: StepInputs) -> Iterator[Step]:
 
 
 def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
-    cost = inputs.costs.of(step_costs.REQUEST)
-    if cost is None:
-        return
     # A request may fall to this fraction of its value. Its fixed part (see `_amounts`) is not lowered.
     min_share = inputs.costs.request
     for resource, measure in _MEASURES.items():
@@ -82,7 +78,6 @@ def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
                 kind=step_costs.REQUEST,
                 object=inputs.class_name(info),
                 text="",  # set with the amount
-                cost=cost,
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
                 subject_only=True,
                 request=request,
@@ -110,7 +105,7 @@ def with_amount(inputs: StepInputs, step: Step, n_units: int) -> Step:
     new_amount = n_units * step.request.unit
     factor = (new_amount - fixed_part) / (requested - fixed_part)
     injected = injected_containers(inputs.snapshot, info.pod)
-    lift = on_specs(inputs.subject.keys_of_class(info), partial(_lowered, resource, factor, injected))
+    lift = on_pods(inputs.subject.keys_of_class(info), at("spec", _lowered(resource, factor, injected)))
     return replace(step, text=_describe(resource, requested, new_amount), lift=lift)
 
 
@@ -120,32 +115,20 @@ def _describe(resource: str, before: Fraction, after: Fraction) -> str:
     return f"request {new} {resource} instead of {old}"
 
 
-def _lowered(resource: str, factor: Fraction, injected: frozenset[str], spec: PodSpec) -> dict[str, Any]:
-    """Return the spec fields with each request scaled by `factor`, except in the `injected` containers."""
+def _lowered(resource: str, factor: Fraction, injected: frozenset[str]) -> Edit:
+    """Scale a spec's requests by `factor`, except in the `injected` containers."""
     scale = _MEASURES[resource].scale
 
-    def rounded_down(amount: Fraction) -> Fraction:  # to whole millicores or bytes
-        return Fraction(math.floor(amount * scale), scale)
+    def scaled(amounts: Mapping[str, Fraction]) -> Mapping[str, Fraction]:
+        if resource not in amounts:
+            return amounts
+        # Round down to whole millicores or bytes.
+        return {**amounts, resource: Fraction(math.floor(amounts[resource] * factor * scale), scale)}
 
-    def scaled(amounts: Mapping[str, Fraction]) -> dict[str, Fraction]:
-        return {
-            name: rounded_down(value * factor) if name == resource else value
-            for name, value in amounts.items()
-        }
-
-    def lowered(amounts: ResourceRequirements) -> ResourceRequirements:
-        return amounts.model_copy(update={"requests": scaled(amounts.requests)})
-
-    def lowered_container(container: Container) -> Container:
-        if container.name in injected:
-            return container
-        return container.model_copy(update={"resources": lowered(container.resources)})
-
-    return {
-        "containers": tuple(map(lowered_container, spec.containers)),
-        "init_containers": tuple(map(lowered_container, spec.init_containers)),
-        "resources": None if spec.resources is None else lowered(spec.resources),
-    }
+    lower = at("resources.requests", scaled)
+    return in_turn(
+        lower, at(CONTAINERS, lambda items: tuple(c if c.name in injected else lower(c) for c in items))
+    )
 
 
 # -- estimate --
@@ -182,11 +165,5 @@ def estimate_largest_request(inputs: StepInputs, request: RequestRange, snapshot
     scaled_unit = int(request.unit * _MEASURES[request.resource].scale)
     free_units = np.maximum(free[row][fits] // scaled_unit, 0)
     # Bisect for the largest request of which the nodes hold enough copies.
-    low, high = request.min_units, request.max_units
-    while low < high:
-        middle = (low + high + 1) // 2
-        if int((free_units // middle).sum()) >= copies:
-            low = middle
-        else:
-            high = middle - 1
-    return low
+    larger = range(request.min_units + 1, request.max_units + 1)
+    return request.min_units + bisect_left(larger, True, key=lambda n: int((free_units // n).sum()) < copies)

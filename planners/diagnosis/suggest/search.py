@@ -16,13 +16,14 @@ which a lower level might do better, such as an added node that creates an empty
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING
 
 from .blocking import steps_affecting
 from .master import MasterProblem
 from .quota_steps import charge_unit, with_quota_increases
 from .requests import estimate_largest_request, with_amount
-from .step import StepLevels
+from .step import levels_of
 from .trial import Feasibility, TrialOutcome
 
 if TYPE_CHECKING:
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from ....instances.gangs.quota_edits import Increase
     from ..why.reasons import Reason
     from .extensions import IncrementalTrials
-    from .step import Menu, RequestRange, Step, StepInputs
+    from .step import Menu, Step, StepInputs
     from .trial import StepTrial, TrialRunner
 
 
@@ -122,7 +123,7 @@ class StepSetSearch:
             else:
                 if trial.outcome is TrialOutcome.OPEN:  # undecided, but excluded so that the search goes on
                     self._all_cuts_proven = False
-                self._master.rule_out(StepLevels.of(self._strengthen_cut(trial)), trial.fixed_series)
+                self._master.rule_out(levels_of(self._strengthen_cut(trial)), trial.fixed_series)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
         """Try the given sets in order, without proving that any is the cheapest.
@@ -153,8 +154,8 @@ class StepSetSearch:
         outside `fixed_series`. They are added in chunks, and a chunk that breaks the proof is split in half.
         """
         steps = {step.series: step for step in trial.steps}
-        open_series = self._menu.series.keys() - trial.fixed_series
-        extra_steps = [step for step in self._menu.highest_steps(open_series) if step not in trial.steps]
+        highest = (step for name, step in self._menu.series.items() if name not in trial.fixed_series)
+        extra_steps = [step for step in highest if step not in trial.steps]
         kinds = {step.kind for step in trial.steps}
         used_series = {step.series for step in trial.steps}
         chunks = [
@@ -187,14 +188,20 @@ class StepSetSearch:
         current_level = steps[last.series].level
         series = [step for step in self._menu.steps if step.series == last.series]
         between = [step for step in series if current_level < step.level < last.level]
-        while between and self._runner.seconds_left() > 0:
-            half = len(between) // 2
-            larger = {**steps, last.series: between[half]}
-            if self._proof_holds(trial, self._in_menu_order(larger.values())):
-                steps, between = larger, between[half + 1 :]
-            else:
-                between = between[:half]
-        return steps
+        sets = [steps, *({**steps, last.series: step} for step in between)]
+        return sets[
+            self._largest(
+                0, len(between), lambda k: self._proof_holds(trial, self._in_menu_order(sets[k].values()))
+            )
+        ]
+
+    def _largest(self, low: int, high: int, holds: Callable[[int], bool], guesses: Iterable[int] = ()) -> int:
+        """Bisect, while there is time, for the largest number for which a test holds. It holds for `low`."""
+        guesses = iter(guesses)
+        while low < high and self._runner.seconds_left() > 0:
+            number = next((n for n in guesses if low < n <= high), (low + high + 1) // 2)
+            low, high = (number, high) if holds(number) else (low, number - 1)
+        return low
 
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
         """Whether a larger set of steps fails in the same way as the trial.
@@ -241,20 +248,13 @@ class StepSetSearch:
     def _with_smallest_increase(self, trial: StepTrial, step: Step, increase: Increase) -> StepTrial:
         """Bisect for the smallest increase of one quota that helps."""
         unit = charge_unit(self._inputs, increase.quota)
-        # Search for the most units that can be taken off the increase. Taking off none is known to help.
-        low, high = 0, (increase.amount - 1) // unit
-        while low < high and self._runner.seconds_left() > 0:
-            middle = (low + high + 1) // 2
-            smaller = increase._replace(amount=increase.amount - middle * unit)
-            steps = (
-                _with_increase(each, smaller) if each.series == step.series else each for each in trial.steps
-            )
-            attempt = self._runner.run(tuple(steps))
-            if attempt.outcome is TrialOutcome.HELPS:
-                low, trial = middle, attempt
-            else:
-                high = middle - 1
-        return trial
+        current = next(each for each in trial.steps if each.series == step.series).increases
+
+        def lowered_by(n_units: int) -> Step:
+            smaller = increase._replace(amount=increase.amount - n_units * unit)
+            return with_quota_increases(step, (smaller if i.quota == increase.quota else i for i in current))
+
+        return self._last_helpful(trial, lowered_by, 0, (increase.amount - 1) // unit)
 
     def _with_largest_request(self, trial: StepTrial, step: Step) -> StepTrial:
         """Return the helpful trial in which a step lowers its request as little as possible.
@@ -265,50 +265,35 @@ class StepSetSearch:
         assert step.request is not None
         if self._runner.seconds_left() <= 0:
             return trial  # a larger request counts only after a trial of its own
-        best = trial
+        variant, low = partial(with_amount, self._inputs, step), step.request.min_units
 
-        def steps_with(n_units: int) -> tuple[Step, ...]:
-            other = with_amount(self._inputs, step, n_units)
-            return tuple(other if each.series == step.series else each for each in best.steps)
+        def is_feasible(n_units: int) -> bool:
+            return self._runner.feasibility(_replacing(trial, variant(n_units))) is Feasibility.FEASIBLE
 
-        n_units = self._largest_feasible(step.request, trial, steps_with)
-        low, high = step.request.min_units, n_units
-        while low < high and self._runner.seconds_left() > 0:
-            attempt = self._runner.run(steps_with(n_units))
-            if attempt.outcome is TrialOutcome.HELPS:
-                low, best = n_units, attempt
-            else:
-                high = n_units - 1
-            n_units = (low + high + 1) // 2
-        return best
+        changed_round = self._runner.unvalidated_round(trial.steps)  # the trial has validated it
+        guess = estimate_largest_request(self._inputs, step.request, changed_round)
+        # If the guess is right, two checks confirm it.
+        high = self._largest(low, step.request.max_units, is_feasible, (guess, guess + 1))
+        return self._last_helpful(trial, variant, low, high, (high,))
 
-    def _largest_feasible(
-        self, request: RequestRange, trial: StepTrial, steps_with: Callable[[int], tuple[Step, ...]]
-    ) -> int:
-        """Return the largest request, in units, with which any plan places the subject.
+    def _last_helpful(
+        self,
+        trial: StepTrial,
+        variant: Callable[[int], Step],
+        low: int,
+        high: int,
+        guesses: Iterable[int] = (),
+    ) -> StepTrial:
+        """Return the trial of the highest variant of one step that helps; `trial` has the variant `low`."""
+        trials = {low: trial}
 
-        `steps_with(n)` returns the trial's steps with the request set to n units.
-        """
-        low, high = request.min_units, request.max_units
-        # Apply the steps without checking that the API server would accept them: the trial has checked that.
-        changed_round = self._runner.unvalidated_round(trial.steps)
-        guess = estimate_largest_request(self._inputs, request, changed_round)
-        for n_units in (guess, guess + 1):  # if the guess is right, these two checks confirm it
-            if low < n_units <= high:
-                if self._runner.feasibility(steps_with(n_units)) is Feasibility.FEASIBLE:
-                    low = n_units
-                else:
-                    high = n_units - 1
-        while low < high and self._runner.seconds_left() > 0:
-            middle = (low + high + 1) // 2
-            if self._runner.feasibility(steps_with(middle)) is Feasibility.FEASIBLE:
-                low = middle
-            else:
-                high = middle - 1
-        return low
+        def helps(number: int) -> bool:
+            trials[number] = self._runner.run(_replacing(trial, variant(number)))
+            return trials[number].outcome is TrialOutcome.HELPS
+
+        return trials[self._largest(low, high, helps, guesses)]
 
 
-def _with_increase(step: Step, increase: Increase) -> Step:
-    """Return a copy of a step in which `increase` replaces the increase of the same quota."""
-    increases = (increase if item.quota == increase.quota else item for item in step.increases)
-    return with_quota_increases(step, increases)
+def _replacing(trial: StepTrial, step: Step) -> tuple[Step, ...]:
+    """Return a trial's steps, with `step` in place of the one of its series."""
+    return tuple(step if each.series == step.series else each for each in trial.steps)

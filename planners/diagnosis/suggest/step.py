@@ -5,13 +5,14 @@ The *subject* is the pending pod or pod group for which changes are suggested.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from ..why.reasons.base import listed
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
+    from collections.abc import Iterable
     from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
@@ -35,7 +36,8 @@ class Step:
         The kind and name of the changed object.
     text : str
         A description of the change.
-    cost : int
+    units, cost : int
+        How often the cost of its kind is due, and the total, which `menu_of` sets.
     series : str
         Identifies the rule that is changed. A series has steps such as maxSkew + 1 and maxSkew + 2, each
         relaxing the rule further than the one before. At most one step of a series is taken.
@@ -67,8 +69,9 @@ class Step:
     kind: str
     object: str
     text: str
-    cost: int
     series: str
+    units: int = 1
+    cost: int = 0
     level: int = 1
     subject_only: bool = False
     lift: Lift | None = None
@@ -103,30 +106,9 @@ class RequestRange:
     max_units: int
 
 
-@dataclass(frozen=True, eq=False)
-class StepLevels:
-    """The level that a set of steps has in each series, which is how far it relaxes that rule."""
-
-    levels: Mapping[str, int]
-
-    @classmethod
-    def of(cls, steps: Iterable[Step]) -> StepLevels:
-        """Return the levels of a set of steps."""
-        return cls({step.series: step.level for step in steps})
-
-    def goes_further(self, other: StepLevels, fixed_series: Collection[str]) -> bool:
-        """Whether every level is at least that of another set, and equal in `fixed_series`."""
-        series = self.levels.keys() | other.levels.keys()
-        return all(
-            self.level(name) == other.level(name)
-            if name in fixed_series
-            else self.level(name) >= other.level(name)
-            for name in series
-        )
-
-    def level(self, series: str) -> int:
-        """Return the level of a series; 0 if it is unchanged."""
-        return self.levels.get(series, 0)
+def levels_of(steps: Iterable[Step]) -> Counter[str]:
+    """Return the level that a set of steps has in each series, which is how far it relaxes that rule."""
+    return Counter({step.series: step.level for step in steps})
 
 
 @dataclass(frozen=True, eq=False)
@@ -135,14 +117,9 @@ class Menu:
 
     steps: tuple[Step, ...]
 
-    def highest_steps(self, series: Collection[str] | None = None) -> tuple[Step, ...]:
-        """Return the last step of each series, or only of the given series."""
-        last = {step.series: step for step in self.steps}
-        return tuple(step for name, step in last.items() if series is None or name in series)
-
     @property
     def series(self) -> dict[str, Step]:
-        """Maps each series to one of its steps, which all have the same `subject_only` and harm flags."""
+        """Maps each series to its highest step. All its steps have the same `subject_only` and harm flags."""
         return {step.series: step for step in self.steps}
 
 
@@ -158,8 +135,8 @@ class StepInputs:
     node_groups : tuple of str
         The names of the node groups from which nodes can be added. If empty, copies of existing nodes are
         added.
-    movable : frozenset of str
-        Keys of the running pods that may be evicted.
+    movable, protected : frozenset of str
+        Keys of the running pods that may be evicted, and of the pods that a change must not harm.
     """
 
     snapshot: Snapshot
@@ -167,6 +144,7 @@ class StepInputs:
     costs: StepCosts
     node_groups: tuple[str, ...] = ()
     movable: frozenset[str] = frozenset()
+    protected: frozenset[str] = frozenset()
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

@@ -32,13 +32,13 @@ from ...comparison.rollouts import with_rollouts
 from ...comparison.what_if import with_daemons_and_budgets
 from ..why.placeable import Verdict, placeable
 from .change_sets import change_set_of, changed_fields
-from .step import StepLevels
+from .step import StepInputs, levels_of
 
 if TYPE_CHECKING:
+    from collections import Counter
     from collections.abc import Callable, Mapping, Sequence
     from typing import Any
 
-    from ....framework.index.cluster import Cluster
     from ....models.inputs.changes import ChangedCluster, ChangeSet
     from ....models.plan import Plan
     from ....models.snapshot import Snapshot
@@ -113,13 +113,7 @@ class TrialRunner:
 
     Parameters
     ----------
-    snapshot : Snapshot
-    cluster : Cluster
-        The index of the snapshot.
-    keys : frozenset of str
-        The subject's pods.
-    protected : frozenset of str
-        The pods that a change must not harm.
+    inputs : StepInputs
     menu : Menu
     options : SolveOptions
     apply_changes : function
@@ -134,10 +128,7 @@ class TrialRunner:
 
     def __init__(
         self,
-        snapshot: Snapshot,
-        cluster: Cluster,
-        keys: frozenset[str],
-        protected: frozenset[str],
+        inputs: StepInputs,
         menu: Menu,
         options: SolveOptions,
         apply_changes: ApplyChanges,
@@ -145,10 +136,10 @@ class TrialRunner:
         cutoff: Deadline,
         node_groups: tuple[Mapping[str, Any], ...] = (),
     ) -> None:
-        self._snapshot = snapshot
-        self._cluster = cluster
-        self._subject_keys = tuple(sorted(keys))
-        self.protected = protected
+        self.inputs = inputs
+        self.menu = menu
+        self._snapshot = inputs.snapshot
+        self._subject_keys = tuple(sorted(inputs.subject.keys))
         self._options = replace(options, prefer="none", tiers=None)
         self._apply_changes = apply_changes
         self._node_groups = node_groups
@@ -164,10 +155,10 @@ class TrialRunner:
         )
         self._series_affecting_others = frozenset(step.series for step in steps if not step.subject_only)
         self._all_series = frozenset(step.series for step in steps)
-        running = {pod.key for pod in snapshot.pods if pod.spec.node_name}
+        running = {pod.key for pod in inputs.snapshot.pods if pod.spec.node_name}
         self._menu_steps = frozenset(menu.steps)
-        self._feasible_sets: list[StepLevels] = []  # sets after which some plan places the subject
-        self._protected_running = protected & running
+        self._feasible_sets: list[Counter[str]] = []  # sets after which some plan places the subject
+        self._protected_running = inputs.protected & running
 
     def seconds_left(self) -> float:
         """Seconds until the deadline."""
@@ -184,12 +175,12 @@ class TrialRunner:
         subject fits after one set, it also fits after any set that relaxes at least as much and has the same
         `may_harm` steps.
         """
-        levels = StepLevels.of(steps)
+        levels = levels_of(steps)
         # A step whose request or quota the search has adjusted is not on the menu, and its level does not
         # say how far it goes.
         on_menu = self._menu_steps.issuperset(steps)
         if on_menu and any(
-            levels.goes_further(candidate, fixed_series=self._harmful_series)
+            levels >= candidate and self._harmful_series.isdisjoint(levels - candidate)
             for candidate in self._feasible_sets
         ):
             return Feasibility.FEASIBLE
@@ -230,7 +221,7 @@ class TrialRunner:
         moved = {step.moved_pod for step in steps if step.moved_pod}
         # A moved pod is deleted and recreated. It is no longer running, and its replacement must be placed.
         existing = {pod.key for pod in changed.pods} if changed else set()  # a rollout deletes old pods
-        protected = tuple(sorted((self.protected & existing) | moved))
+        protected = tuple(sorted((self.inputs.protected & existing) | moved))
         running = (self._protected_running & existing) - moved
 
         def trial(outcome: TrialOutcome, fixed_series: frozenset[str], plan: Plan | None = None) -> StepTrial:
@@ -302,7 +293,7 @@ class TrialRunner:
         self.rounds += 1
         running = running.intersection(pod.key for pod in changed.pods)
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
-        answer = placeable(snapshot, self._options_for_remaining_time(), self._cluster)
+        answer = placeable(snapshot, self._options_for_remaining_time(), self.inputs.subject.cluster)
         match answer.verdict:
             case Verdict.YES:
                 return Feasibility.FEASIBLE

@@ -14,7 +14,7 @@ from ....models.kubernetes.pod import Pod, Toleration
 from ....models.lifecycle.owners import Owners, active_pods, with_spec
 from ....models.lifecycle.revisions import up_to_date_pods
 from ....models.lifecycle.rollouts import has_automatic_updates, rollout_limits
-from ..why.reasons.base import on_pods
+from ..edits import on_pods
 from .step import Step
 
 if TYPE_CHECKING:
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
 def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
     """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
-    cost, owners = inputs.costs.of(step_costs.ROLLOUT), Owners(inputs.snapshot)
+    owners = Owners(inputs.snapshot)
     item = owners.top(inputs.subject.infos[0].pod)
-    if cost is None or not isinstance(item, Deployment | DaemonSet) or not has_automatic_updates(item):
+    if not isinstance(item, Deployment | DaemonSet) or not has_automatic_updates(item):
         return
     pods = active_pods(inputs.snapshot, item)
     current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
@@ -46,7 +46,7 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
             kind=step_costs.ROLLOUT,
             object=f"{item.kind} {item.key}",
             text=f"{' and '.join(f'{k} {v}' for k, v in setting.items())}, so that old pods leave first",
-            cost=cost * level,
+            units=level,
             series=step_costs.ROLLOUT,
             level=level,
             change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),
@@ -56,11 +56,11 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
 
 def flavor_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a toleration for each taint of a ResourceFlavor, which the nodes need not have."""
-    cost, subject = inputs.costs.of(step_costs.TOLERATION), inputs.subject
+    subject = inputs.subject
     flavors = [item.spec for item in inputs.snapshot.custom_resources if isinstance(item, ResourceFlavor)]
     pods = [info.pod for info in subject.representatives if info.pod.spec.queueing]
     labels = {key for flavor in flavors for key in flavor.node_labels}
-    if cost is None or not pods:
+    if not pods:
         return
     owners = Owners(inputs.snapshot)
     for taint in dict.fromkeys(
@@ -71,7 +71,6 @@ def flavor_steps(inputs: StepInputs) -> Iterator[Step]:
             kind=step_costs.TOLERATION,
             object=subject.name,
             text=f"tolerate {taint_text(taint)}",
-            cost=cost,
             series=f"{step_costs.TOLERATION} {taint_text(taint)}",
             lift=on_pods(subject.keys, partial(_tolerating, toleration, labels, owners)),
             via_controller=True,

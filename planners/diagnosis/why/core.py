@@ -67,31 +67,11 @@ class Core:
     n_rounds: int
 
 
-def find_core(
-    snapshot: Snapshot,
-    reasons: Sequence[Reason],
-    options: SolveOptions,
-    start: Collection[Reason] | None = None,
-    like: Cluster | None = None,
-) -> Core:
-    """Find a minimal core for the pods in `Snapshot.asked`, given that no plan places them.
-
-    Parameters
-    ----------
-    reasons : sequence of Reason
-        All reasons, in the order in which they are dropped.
-    start : collection of Reason, optional
-        A proven core to minimise.
-    like : Cluster, optional
-        The index of the round, whose cached data is reused.
-    """
-    return CoreSearch(snapshot, reasons, options, like).find_core(start)
-
-
 class CoreSearch:
     """Minimises cores of one round, and caches whether the pods can be placed under each set of reasons.
 
-    The parameters are those of `find_core`. A query that would start after `cutoff` raises `OutOfTime`.
+    No plan places the pods in `Snapshot.asked`. `reasons` has all reasons, in the order in which they are
+    dropped, and `like` is the index of the round. A query that starts after `cutoff` raises `OutOfTime`.
     """
 
     def __init__(

@@ -29,14 +29,12 @@ from ....models.kubernetes.label_selectors import requirement
 from .counting_pods import excluded_by_affinity, excluded_by_anti_affinity, spread_bounds
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from .reasons import Reason, Subject
 
-EVERYWHERE = ("schedulingGate", "schedulerName")
-"""Kinds of reasons that exclude every node."""
 
 EVICTION_KINDS = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of reasons that determine which running pods can be evicted."""
@@ -108,10 +106,40 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
 
 def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
     """Return the nodes that a reason excludes in every plan, bool[N]; None if counting cannot tell."""
-    exclusion = _EXCLUSIONS.get(reason.kind)
-    if reason.kind in EVERYWHERE:
-        return np.ones(subject.cluster.n_nodes, dtype=np.bool_)
-    return None if exclusion is None else exclusion(subject, reason, fixed)
+    cluster, facts, i = subject.cluster, reason.facts, subject.pods[0]
+    excluded = np.zeros(cluster.n_nodes, dtype=np.bool_)
+    match reason.kind:
+        case "schedulingGate" | "schedulerName":
+            excluded[:] = True
+        case "taint" | "unschedulable":
+            excluded[[cluster.node_index[name] for name in facts["nodes"]]] = True
+        case "nodeSelector":
+            return _rejected_nodes(cluster, lambda labels, _: labels.get(facts["key"]) == facts["value"])
+        case "nodeAffinity":
+            return _affinity(subject, reason)
+        # DRA devices may provide a resource beyond the allocatable amount.
+        case "request" if facts["resource"] not in device_backed_resources(cluster, i):
+            r = cluster.resource_index[facts["resource"]]
+            excluded[:] = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
+        case "slot":
+            excluded[:] = fixed.count >= cluster.allowed_pods
+        case "hostPort":
+            port = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
+            infos = (cluster.pods[v] for v in fixed.pods)
+            excluded[[info.initial_node for info in infos if conflict([port], info.ports)]] = True
+        case "volumeReach":
+            return _volume_reach(subject, reason)
+        case "runningAntiAffinity":
+            return _running_anti_affinity(subject, reason, fixed)
+        case "podAffinity":
+            return excluded_by_affinity(subject, reason)
+        case "podAntiAffinity":
+            return excluded_by_anti_affinity(subject, reason, fixed.pods)
+        case "topologySpread" if bounds := spread_bounds(subject, reason, fixed.pods):
+            return bounds.rejects
+        case _:
+            return None
+    return excluded
 
 
 def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
@@ -202,29 +230,13 @@ def _amounts(resource: str, allocatable: int, used: int) -> dict[str, str]:
 # -- excluded nodes, by kind of reason --
 
 
-def _listed_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    """Return the nodes that the reason itself lists: those with its taint, or the cordoned ones."""
-    return _node_mask(subject.cluster, reason.facts["nodes"])
-
-
-def _node_mask(cluster: Cluster, names: Iterable[str]) -> Bools:
-    mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    mask[[cluster.node_index[name] for name in names]] = True
-    return mask
-
-
 def _rejected_nodes(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
     """Return the nodes that `accepts(labels, name)` rejects."""
     nodes = ((node.metadata.labels, node.name) for node in cluster.nodes)
     return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
 
 
-def _selector(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    required = requirement(reason.facts["key"], "In", (reason.facts["value"],))
-    return _rejected_nodes(subject.cluster, lambda labels, _: required.matches(labels))
-
-
-def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
+def _affinity(subject: Subject, reason: Reason) -> Bools | None:
     affinity = subject.infos[0].pod.spec.affinity
     required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
     if required is None:
@@ -240,31 +252,7 @@ def _affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | Non
     return _rejected_nodes(subject.cluster, lambda labels, _: label_requirement.matches(labels))
 
 
-def _request(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
-    cluster, resource, i = subject.cluster, reason.facts["resource"], subject.pods[0]
-    if resource in device_backed_resources(cluster, i):
-        return None  # DRA devices may provide it, beyond the allocatable amount
-    r = cluster.resource_index[resource]
-    short = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
-    return np.asarray(short, dtype=np.bool_)
-
-
-def _slot(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    return np.asarray(subject.cluster.allowed_pods - fixed.count < 1, dtype=np.bool_)
-
-
-def _port(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    facts, cluster = reason.facts, subject.cluster
-    required = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
-    holders = [v for v in fixed.pods if conflict([required], cluster.pods[v].ports)]
-    return _nodes_of(cluster, holders)
-
-
-def _nodes_of(cluster: Cluster, pods: Iterable[int]) -> Bools:
-    return _node_mask(cluster, {cluster.node_names[cluster.pods[v].initial_node] for v in pods})
-
-
-def _volume_reach(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
+def _volume_reach(subject: Subject, reason: Reason) -> Bools | None:
     """Return the nodes that cannot access a PersistentVolume of the pod."""
     if not subject.cluster.profile(subject.pods[0]).filters(names.VOLUME_BINDING):
         return None
@@ -292,32 +280,3 @@ def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -
                 domain = ids[cluster.pods[v].initial_node]
                 mask |= (ids == domain) & (domain >= 0)
     return mask
-
-
-def _pod_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    return excluded_by_affinity(subject, reason)
-
-
-def _pod_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    return excluded_by_anti_affinity(subject, reason, fixed.pods)
-
-
-def _spread(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
-    bounds = spread_bounds(subject, reason, fixed.pods)
-    return None if bounds is None else bounds.rejects
-
-
-_EXCLUSIONS: dict[str, Callable[[Subject, Reason, FixedPods], Bools | None]] = {
-    "taint": _listed_nodes,
-    "unschedulable": _listed_nodes,
-    "nodeSelector": _selector,
-    "nodeAffinity": _affinity,
-    "request": _request,
-    "slot": _slot,
-    "hostPort": _port,
-    "volumeReach": _volume_reach,
-    "runningAntiAffinity": _running_anti_affinity,
-    "podAffinity": _pod_affinity,
-    "podAntiAffinity": _pod_anti_affinity,
-    "topologySpread": _spread,
-}

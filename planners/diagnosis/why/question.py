@@ -18,7 +18,7 @@ from ....framework.rules.supported import require_supported
 from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
 from ....solver.plans.document import limits_of
-from .core import CoreSearch, find_core, other_cores
+from .core import CoreSearch, other_cores
 from .counting import core_by_counting, counting_proof
 from .domains import counting_proof_of_group, domain_counts, group_core_by_counting
 from .evidence import placement_fields, witness_fields
@@ -161,13 +161,8 @@ def _without_other_pending(
     _kind, _, key = subject.name.partition(" ")  # such as "Pod shop/web-0"
     reindexed_subject = find_subject(cluster, key)
     reasons = reasons_of(reindexed_subject)
-    core = find_core(
-        smaller_round,
-        reasons,
-        options_for_step(options, deadline),
-        core_by_counting(reindexed_subject, reasons),
-        cluster,
-    )
+    search = CoreSearch(smaller_round, reasons, options_for_step(options, deadline), cluster)
+    core = search.find_core(core_by_counting(reindexed_subject, reasons))
     return {
         **_impossible(reindexed_subject, core),
         "answer": "open",

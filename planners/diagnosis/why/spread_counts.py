@@ -5,10 +5,11 @@ The `subject` is the pod in question, and a `reason` is one of the rules that ke
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ....framework.rules.spread import constraints_of, eligible_nodes, spread_matches
+from ....framework.planning.measures.skew import domain_counts
+from ....framework.rules.spread import constraints_of
+from ....framework.state.state import State
 
 if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
@@ -36,21 +37,14 @@ def spread_counts(cluster: Cluster, i: int, number: int) -> dict[str, Any]:
         `minimumAt`, the domains that have it.
     """
     constraint = next(c for c in constraints_of(cluster, i) if c.index == number)
-    mask, domains = eligible_nodes(cluster, i, constraint), cluster.domains(constraint.topology_key)
-    counts: Counter[str] = Counter(
-        {domains.values[d]: 0 for d, eligible in zip(domains.ids.tolist(), mask, strict=True) if eligible}
-    )
-    for v in cluster.bound:
-        info = cluster.pods[v]
-        if mask[info.initial_node] and not info.terminating and spread_matches(cluster, constraint, i, v):
-            counts[domains.values[int(domains.ids[info.initial_node])]] += 1
-    enough = len(counts) >= constraint.min_domains
-    minimum = min(counts.values(), default=0)
+    spread = domain_counts(cluster, State.initial(cluster), i, constraint)
+    counts = {cluster.domains(constraint.topology_key).values[d]: count for d, count in spread.counts.items()}
+    enough, minimum = len(counts) >= constraint.min_domains, spread.minimum
     return {
         "maxSkew": constraint.max_skew,
         "minDomains": constraint.min_domains,
         "topologyKey": constraint.topology_key,
         "domains": [{"domain": name, "pods": count} for name, count in sorted(counts.items())],
-        "minimum": minimum if enough else 0,
+        "minimum": minimum,
         "minimumAt": sorted(name for name, count in counts.items() if count == minimum) if enough else [],
     }

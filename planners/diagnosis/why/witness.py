@@ -18,18 +18,19 @@ from ....framework.cycle.pdb_tracker import PdbTracker
 from ....framework.cycle.preemption import dry_run
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions.status import Code, Status
+from ....framework.planning.moves.batches import remove_pod
 from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
-from ....framework.state.moves import Bind, Leave, Mark
+from ....framework.state.moves import Bind
 from ....framework.state.state import State
+from ....solver.plans.apply import apply_moves, fits, new_allocations
 from ....solver.plans.nominations import derive_nominations
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
     from ....framework.definitions.arrays import Bools, Ints
-    from ....framework.dra.allocation import Allocation
     from ....framework.index.cluster import Cluster
     from ....framework.rules.groups import Group
     from ....framework.state.moves import Move
@@ -136,23 +137,13 @@ class _WitnessBuilder:
     def with_steps(self, victims: Sequence[int], bindings: Sequence[tuple[int, int]]) -> Outcome | None:
         """Return the plan that evicts `victims` and then binds each (pod, node); None if one does not fit."""
         cluster, state = self._cluster, self._initial.copy()
-        moves: list[Move] = []
-        chosen: dict[str, Allocation] = {}
-        for v in victims:
-            if not state.terminating[v]:
-                state.mark_terminating(v)
-                moves.append(Mark(v))
-            state.remove(v)
-            moves.append(Leave(v))
+        moves: list[Move] = [step for v in victims for step in remove_pod(state, v)]
         for pod, node in bindings:
-            framework = framework_for(cluster, pod)
-            if not framework.filter_node(state, pod, node).ok:
+            if not fits(cluster, state, pod, node):
                 return None
-            allocations = dict(framework.reserve(state, pod, node))
-            state.place(pod, node, allocations)
-            chosen.update(allocations)
             moves.append(Bind(pod, node))
-        return derive_nominations(cluster, self._initial, moves, chosen)
+            apply_moves(cluster, state, moves[-1:])
+        return derive_nominations(cluster, self._initial, moves, new_allocations(self._initial, state))
 
     def place_in_order(
         self, subject_pods: Sequence[int], inside: Bools, *, evicting: bool
@@ -230,8 +221,8 @@ class _WitnessBuilder:
         pairs = zip(pods[first].request, pods[pod].request, strict=True)
         request: Ints = np.array([one + other for one, other in pairs], dtype=cluster.dtype)
         masks = [framework_for(cluster, i).static_mask(i) for i in (first, pod)]
-        fits = (free >= request[:, None]).all(axis=0) & masks[0] & masks[1]
-        return [int(n) for n in np.flatnonzero(fits)]
+        has_capacity = (free >= request[:, None]).all(axis=0) & masks[0] & masks[1]
+        return [int(n) for n in np.flatnonzero(has_capacity)]
 
     def _possible_victims(self, preemptor: int) -> list[int]:
         """Return the running pods that a preemptor may evict, even if their PodDisruptionBudgets are used up.

@@ -14,7 +14,8 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.step_costs import StepCosts
 from kubestow.planners.comparison.what_if import with_daemons_and_budgets
-from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of
+from kubestow.planners.diagnosis.suggest.change_sets import change_set_of
+from kubestow.planners.diagnosis.suggest.question import SuggestQuestion, menu_of, subjects_of
 from kubestow.planners.diagnosis.suggest.step import Menu
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.api import solve_round
@@ -61,22 +62,10 @@ def suggestion_question(seed, max_series=4):
     subject, equivalent_pods = rng.choice(subjects)
     options = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
 
-    def reduce_menu(menu):
-        names = sorted(menu.series)
-        chosen = set(rng.sample(names, min(max_series, len(names))))
-        return Menu(tuple(step for step in menu.steps if step.series in chosen))
-
-    return question_of(
-        snapshot,
-        before=before,
-        subject=subject,
-        equivalent_pods=equivalent_pods,
-        options=options,
-        solve_options=OPTIONS,
-        apply_changes=apply_changes,
-        seconds=60.0,
-        choose=reduce_menu,
-    )
+    question = SuggestQuestion(snapshot, before, subject, equivalent_pods, options, OPTIONS, apply_changes)
+    menu = menu_of(question.inputs)
+    chosen = set(rng.sample(sorted(menu.series), min(max_series, len(menu.series))))
+    return replace(question, menu=Menu(tuple(step for step in menu.steps if step.series in chosen)))
 
 
 def step_sets(menu):
@@ -88,13 +77,14 @@ def step_sets(menu):
 
 def helps(question, steps):
     """Whether, after the steps, an optimal plan places the subject and harms no protected pod."""
-    trials = question.trials
     try:
-        changed = apply_changes(question.snapshot, trials.change_set(steps))
+        changed = apply_changes(question.snapshot, change_set_of(question.snapshot, steps, "trial"))
     except KubestowError:
         return False  # the API server refuses it
     after, _ = with_daemons_and_budgets(question.snapshot, changed)
-    protected = tuple(sorted(trials.protected | {step.moved_pod for step in steps if step.moved_pod}))
+    protected = tuple(
+        sorted(question.inputs.protected | {step.moved_pod for step in steps if step.moved_pod})
+    )
     queried = tuple(sorted(question.subject.keys))
     # `asked` and `kept` are the snapshot's fields for the queried and the protected pods.
     return best_plan_helps(build_cluster(replace(after, asked=queried, kept=protected)))
@@ -113,7 +103,7 @@ def answer_errors(question):
 
     Return the errors and the answer's verdict, such as "placed" (no step is needed) or "open" (undecided).
     """
-    question.run(lambda *_: None)
+    question.run(60.0, lambda *_: None)
     answer, errors = question.answer(), []
     cheapest = _lowest_helpful_cost(question)
     suggested_cost = 0 if answer.answer == "placed" else None

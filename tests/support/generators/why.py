@@ -10,7 +10,7 @@ from dataclasses import replace
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.groups import groups
-from kubestow.planners.diagnosis.why.core import find_core
+from kubestow.planners.diagnosis.why.core import CoreSearch
 from kubestow.planners.diagnosis.why.counting import core_by_counting, counting_proof
 from kubestow.planners.diagnosis.why.domains import counting_proof_of_group, domain_counts
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
@@ -78,7 +78,7 @@ def answer_errors(snapshot, name=None):
     if is_placeable or errors:
         return errors, "placed"
 
-    core = find_core(snapshot, reasons, OPTIONS, counting_core)
+    core = CoreSearch(snapshot, reasons, OPTIONS, None).find_core(counting_core)
     proof_for_pod = counting_proof(subject, core.reasons)
     proof = proof_for_pod or counting_proof_of_group(subject, core.reasons)
     return list(_core_errors(snapshot, reasons, core)), "counted" if proof else "searched"

@@ -1,4 +1,4 @@
-"""The types that all of `explain --why` shares: `Subject`, `Reason`, and functions that remove a rule.
+"""The types that all of `explain --why` shares: `Subject` and `Reason`.
 
 The *subject* is the pending pod or group in question. A *reason* is one rule that may keep it pending, and to
 *lift* a reason is to remove that rule from the snapshot.
@@ -7,7 +7,7 @@ The *subject* is the pending pod or group in question. A *reason* is one rule th
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from dataclasses import field as dataclass_field
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from .....framework.index.cluster import Cluster
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.groups import Group
-    from .....models.kubernetes.pod import Pod, PodSpec
     from .....models.snapshot import Snapshot
 
 Lift = Callable[["Snapshot"], "Snapshot"]
@@ -145,24 +144,6 @@ class Subject:
 
     def _class_of(self, info: PodInfo) -> Hashable:
         return (info.cls, frozenset(info.labels.items())) if self.by_all_labels else info.cls
-
-
-def on_pods(keys: frozenset[str], change: Callable[[Pod], Pod]) -> Lift:
-    """Return a lift that applies `change` to the pods with the given keys."""
-
-    def lift(snapshot: Snapshot) -> Snapshot:
-        return replace(snapshot, pods=tuple(change(pod) if pod.key in keys else pod for pod in snapshot.pods))
-
-    return lift
-
-
-def on_specs(keys: frozenset[str], change: Callable[[PodSpec], Mapping[str, Any]]) -> Lift:
-    """Return a lift that updates these pods' specs with the fields that `change` returns."""
-
-    def apply(pod: Pod) -> Pod:
-        return pod.model_copy(update={"spec": pod.spec.model_copy(update=change(pod.spec))})
-
-    return on_pods(keys, apply)
 
 
 def listed(names: Sequence[str], max_names: int = 4) -> str:

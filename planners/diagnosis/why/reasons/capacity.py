@@ -6,24 +6,20 @@ the rule from a snapshot (see `base`).
 
 from __future__ import annotations
 
-from dataclasses import replace
 from fractions import Fraction
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from .....framework.definitions import names
-from .....framework.index.ports import ANY_ADDRESS
+from .....framework.index.ports import ANY_ADDRESS, HostPort
 from .....framework.index.shortfalls import format_amount, format_rounded_amount
 from .....framework.plugins.node_resources_fit import resource_demand
-from .base import Reason, is_filtered_by, on_specs
+from ...edits import CONTAINERS, Edit, at, dropping, dropping_keys, in_turn, on_pods, on_specs
+from .base import Reason, is_filtered_by
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.kubernetes.node import Node
-    from .....models.kubernetes.pod import Container, PodSpec, ResourceRequirements
-    from .....models.snapshot import Snapshot
     from .base import Subject
 
 
@@ -49,31 +45,14 @@ def _ports(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             field="spec.containers[].ports[].hostPort",
             text=f"hostPort {port.port}/{port.protocol}"
             + ("" if port.ip == ANY_ADDRESS else f" on {port.ip}"),
-            lift=on_specs(
-                subject.keys_of_class(info), partial(_without_port, (port.port, port.protocol, port.ip))
-            ),
+            lift=on_specs(subject.keys_of_class(info), f"{CONTAINERS}.ports", _without_port(port)),
             facts={"port": port.port, "protocol": port.protocol, "hostIP": port.ip},
         )
 
 
-def _without_port(port: tuple[int, str, str], spec: PodSpec) -> dict[str, Any]:
-    def without_rule(container: Container) -> Container:
-        ports = tuple(
-            item.model_copy(update={"host_port": 0})
-            if (item.host_port, item.protocol, item.host_ip or ANY_ADDRESS) == port
-            else item
-            for item in container.ports
-        )
-        return container.model_copy(update={"ports": ports})
-
-    return _each_container(spec, without_rule)
-
-
-def _each_container(spec: PodSpec, change: Callable[[Container], Container]) -> dict[str, Any]:
-    return {
-        "containers": tuple(change(item) for item in spec.containers),
-        "init_containers": tuple(change(item) for item in spec.init_containers),
-    }
+def _without_port(port: HostPort) -> Edit:
+    addresses = (port.ip, "", None) if port.ip == ANY_ADDRESS else (port.ip,)
+    return in_turn(*(dropping(host_port=port.port, protocol=port.protocol, host_ip=ip) for ip in addresses))
 
 
 # -- requests and slots --
@@ -92,45 +71,24 @@ def _requests(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 object=f"Pod {info.key}",
                 field=f"spec.containers[].resources.requests[{resource}]",
                 text=f"request of {format_rounded_amount(resource, requested)} {resource}",
-                lift=on_specs(subject.keys_of_class(info), partial(_without_request, resource)),
+                lift=on_pods(subject.keys_of_class(info), _without_request(resource)),
                 facts={"resource": resource, "wanted": format_amount(resource, requested)},
             )
 
 
-def _without_request(resource: str, spec: PodSpec) -> dict[str, Any]:
-    def without_request(amounts: ResourceRequirements) -> ResourceRequirements:
-        return amounts.model_copy(update={"requests": _without_resource(amounts.requests, resource)})
-
-    def without_rule(container: Container) -> Container:
-        return container.model_copy(update={"resources": without_request(container.resources)})
-
-    return {
-        **_each_container(spec, without_rule),
-        "overhead": _without_resource(spec.overhead, resource),
-        "resources": None if spec.resources is None else without_request(spec.resources),
-    }
-
-
-def _without_resource(amounts: Mapping[str, Fraction], resource: str) -> dict[str, Fraction]:
-    return {name: value for name, value in amounts.items() if name != resource}
+def _without_request(resource: str) -> Edit:
+    paths = f"{CONTAINERS}.resources.requests", "resources.requests", "overhead"
+    return in_turn(*(at(f"spec.{path}", dropping_keys(resource)) for path in paths))
 
 
 def _slots(subject: Subject) -> Reason:
     """Return the rule for the nodes' pod limits; lifting it raises them."""
     extra_slots = Fraction(len(subject.cluster.pods))  # a node may exceed its limit already
 
-    def with_extra_slots(node: Node) -> Node:
-        allocatable = dict(node.status.allocatable)
-        allocatable["pods"] = allocatable.get("pods", Fraction(0)) + extra_slots
-        return node.model_copy(update={"status": node.status.model_copy(update={"allocatable": allocatable})})
-
-    def lift(snapshot: Snapshot) -> Snapshot:
-        return replace(snapshot, nodes=tuple(map(with_extra_slots, snapshot.nodes)))
-
     return Reason(
         kind="slot",
         object=subject.name,
         field="(every pod takes one)",
         text="the node's pod limit (allocatable pods)",
-        lift=lift,
+        lift=at("nodes.status.allocatable", lambda old: {**old, "pods": old.get("pods", 0) + extra_slots}),
     )

@@ -7,7 +7,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from .....models.extensions import ACTIVE
-from .....models.kubernetes.config import KubeSchedulerConfiguration, PluginRef, PluginSet
+from .....models.kubernetes.config import KubeSchedulerConfiguration, PluginRef
+from ...edits import adding, at, dropping, in_turn
 from .base import Reason, Subject, is_filtered_by
 
 if TYPE_CHECKING:
@@ -30,13 +31,6 @@ def reasons(subject: Subject) -> Iterator[Reason]:
 
 
 def _without_plugin(name: str, snapshot: Snapshot) -> Snapshot:
-    def without(plugins: PluginSet) -> PluginSet:
-        enabled = tuple(ref for ref in plugins.enabled if ref.name != name)
-        return PluginSet(enabled=enabled, disabled=(*plugins.disabled, PluginRef(name=name)))
-
+    disable = in_turn(at("enabled", dropping(name=name)), at("disabled", adding(PluginRef(name=name))))
     configuration = snapshot.configuration or KubeSchedulerConfiguration()
-    profiles = []
-    for profile in configuration.profiles:
-        points = {point: without(getattr(profile.plugins, point)) for point in ("pre_filter", "filter")}
-        profiles.append(profile.model_copy(update={"plugins": profile.plugins.model_copy(update=points)}))
-    return replace(snapshot, configuration=configuration.model_copy(update={"profiles": tuple(profiles)}))
+    return replace(snapshot, configuration=at("profiles.plugins.pre_filter|filter", disable)(configuration))

@@ -10,21 +10,21 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from .....framework.definitions import names
 from .....framework.dra.pod_claims import PodClaims, UnusableClaimError
 from .....models.kubernetes.resource_api import DeviceToleration
-from .base import Reason, is_filtered_by, on_specs
+from ...edits import Edit, adding, at, dropping, on_specs, set_to
+from .base import Lift, Reason, is_filtered_by
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodSpec
+    from .....models.kubernetes.pod import Pod, PodResourceClaimStatus
     from .....models.kubernetes.resource_api import (
         DeviceClaim,
-        DeviceConstraint,
         DeviceRequest,
         DeviceSubRequest,
         ExactDeviceRequest,
@@ -59,23 +59,18 @@ def reasons(subject: Subject) -> Iterator[Reason]:
                 object=f"ResourceClaim {claim.key}",
                 field="status.allocation.nodeSelector",
                 text=f"claim {claim.key} is allocated devices on specific nodes",
-                lift=partial(_on_claim, claim.key, _without_node_selector),
+                lift=_on_claim(claim.key, "status.allocation.node_selector", set_to(None)),
             )
 
 
 def _unusable_claim_reasons(subject: Subject, info: PodInfo, problem: str) -> Iterator[Reason]:
-    entries = info.pod.spec.resource_claims
     yield Reason(
         kind="claim",
         object=f"Pod {info.key}",
         field="spec.resourceClaims",
         text=problem,
-        lift=on_specs(frozenset({info.key}), partial(_without_entries, entries)),
+        lift=on_specs({info.key}, "resource_claims", set_to(())),
     )
-
-
-def _without_entries(entries: tuple[PodResourceClaim, ...], spec: PodSpec) -> dict[str, Any]:
-    return {"resource_claims": tuple(item for item in spec.resource_claims if item not in entries)}
 
 
 def _has_taints(snapshot: Snapshot) -> bool:
@@ -96,19 +91,14 @@ def _unallocated_claim_reasons(claim: ResourceClaim, *, tainted: bool) -> Iterat
             lift=partial(_without_claim_request, claim.key, request.name),
             facts={"claim": claim.key, "request": request.name},
         )
-        expressions = [
-            selector.cel.expression
-            for alternative in _alternatives(request)
-            for selector in alternative.selectors
-            if selector.cel is not None
-        ]
-        for expression in dict.fromkeys(expressions):
+        selectors = (item.cel for option in _alternatives(request) for item in option.selectors if item.cel)
+        for expression, cel in {cel.expression: cel for cel in selectors}.items():
             yield Reason(
                 kind="deviceSelector",
                 object=owner,
                 field=f"{path}.selectors",
                 text=f"claim {claim.key}, request {request.name}: selector {expression}",
-                lift=partial(_on_devices, claim.key, partial(_without_selector, request.name, expression)),
+                lift=_on_request(claim.key, request.name, "selectors", dropping(cel=cel)),
                 facts={"claim": claim.key, "request": request.name, "expression": expression},
             )
         if tainted:
@@ -117,18 +107,22 @@ def _unallocated_claim_reasons(claim: ResourceClaim, *, tainted: bool) -> Iterat
                 object=owner,
                 field=f"{path}.tolerations",
                 text=f"claim {claim.key}, request {request.name} does not tolerate some device taints",
-                lift=partial(_on_devices, claim.key, partial(_tolerating_all_taints, request.name)),
+                lift=_on_request(
+                    claim.key, request.name, "tolerations", adding(DeviceToleration(operator="Exists"))
+                ),
                 facts={"claim": claim.key, "request": request.name},
             )
     for constraint in claim.spec.devices.constraints:
         attribute = constraint.match_attribute or constraint.distinct_attribute
         field_name = "matchAttribute" if constraint.match_attribute else "distinctAttribute"
+        # Its `requests` are not compared, because removing a request may already have shortened that list.
+        rule = {name: getattr(constraint, name) for name in ("match_attribute", "distinct_attribute")}
         yield Reason(
             kind="deviceConstraint",
             object=owner,
             field="spec.devices.constraints",
             text=f"claim {claim.key}: {field_name} {attribute}",
-            lift=partial(_on_devices, claim.key, partial(_without_constraint, constraint)),
+            lift=_on_claim(claim.key, "spec.devices.constraints", dropping(**rule)),
             facts={"claim": claim.key, field_name: attribute},
         )
 
@@ -149,27 +143,13 @@ def _describe(request: DeviceRequest) -> str:
 # -- lifts --
 
 
-def _on_claim(key: str, change: Callable[[ResourceClaim], ResourceClaim], snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with `change` applied to one ResourceClaim."""
-    claims = tuple(change(item) if item.key == key else item for item in snapshot.resource_claims)
-    return replace(snapshot, resource_claims=claims)
+def _on_claim(key: str, path: str, change: Edit) -> Lift:
+    return at("resource_claims", at(path, change, key=key))
 
 
-def _without_node_selector(claim: ResourceClaim) -> ResourceClaim:
-    allocation = claim.status.allocation
-    assert allocation is not None
-    relaxed = allocation.model_copy(update={"node_selector": None})
-    return claim.model_copy(update={"status": claim.status.model_copy(update={"allocation": relaxed})})
-
-
-def _on_devices(key: str, change: Callable[[DeviceClaim], dict[str, Any]], snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with the fields that `change` returns set in one claim's `spec.devices`."""
-
-    def apply(claim: ResourceClaim) -> ResourceClaim:
-        devices = claim.spec.devices.model_copy(update=change(claim.spec.devices))
-        return claim.model_copy(update={"spec": claim.spec.model_copy(update={"devices": devices})})
-
-    return _on_claim(key, apply, snapshot)
+def _on_request(key: str, name: str, field: str, change: Edit) -> Lift:
+    """Edit a field in each alternative of a claim's request."""
+    return _on_claim(key, "spec.devices.requests", at(f"exactly|first_available.{field}", change, name=name))
 
 
 def _without_claim_request(key: str, name: str, snapshot: Snapshot) -> Snapshot:
@@ -177,7 +157,7 @@ def _without_claim_request(key: str, name: str, snapshot: Snapshot) -> Snapshot:
 
     A claim needs a request, so if that was its last one, also remove the claim from the pending pods' specs.
     """
-    changed = _on_devices(key, partial(_without_request, name), snapshot)
+    changed = _on_claim(key, "spec.devices", partial(_without_request, name))(snapshot)
     claim = next(item for item in changed.resource_claims if item.key == key)
     if claim.spec.devices.requests:
         return changed
@@ -209,66 +189,12 @@ def _refers_to(status: PodResourceClaimStatus, claim: ResourceClaim) -> bool:
     return status.resource_claim_name == claim.name
 
 
-def _without_request(name: str, devices: DeviceClaim) -> dict[str, Any]:
+def _without_request(name: str, devices: DeviceClaim) -> DeviceClaim:
     constraints = []
     for item in devices.constraints:
         # A constraint with an empty list applies to all requests, so drop it instead of emptying it.
         other_requests = tuple(each for each in item.requests if each.partition("/")[0] != name)
         if other_requests or not item.requests:
             constraints.append(item.model_copy(update={"requests": other_requests}))
-    return {
-        "requests": tuple(item for item in devices.requests if item.name != name),
-        "constraints": tuple(constraints),
-    }
-
-
-def _changed_alternatives(
-    name: str, change: Callable[[Any], dict[str, Any]], devices: DeviceClaim
-) -> dict[str, Any]:
-    """Return the requests, with the fields from `change` set in each alternative of the request `name`."""
-
-    def apply(request: DeviceRequest) -> DeviceRequest:
-        if request.name != name:
-            return request
-        exactly = request.exactly
-        return request.model_copy(
-            update={
-                "exactly": None if exactly is None else exactly.model_copy(update=change(exactly)),
-                "first_available": tuple(
-                    alternative.model_copy(update=change(alternative))
-                    for alternative in request.first_available
-                ),
-            }
-        )
-
-    return {"requests": tuple(map(apply, devices.requests))}
-
-
-def _without_selector(name: str, expression: str, devices: DeviceClaim) -> dict[str, Any]:
-    def relaxed(alternative: Any) -> dict[str, Any]:
-        return {
-            "selectors": tuple(
-                item
-                for item in alternative.selectors
-                if item.cel is None or item.cel.expression != expression
-            )
-        }
-
-    return _changed_alternatives(name, relaxed, devices)
-
-
-def _tolerating_all_taints(name: str, devices: DeviceClaim) -> dict[str, Any]:
-    everything = DeviceToleration(operator="Exists")
-    return _changed_alternatives(
-        name, lambda alternative: {"tolerations": (*alternative.tolerations, everything)}, devices
-    )
-
-
-def _without_constraint(constraint: DeviceConstraint, devices: DeviceClaim) -> dict[str, Any]:
-    """Remove the constraints of this kind on this attribute.
-
-    Their `requests` are not compared, because removing a request may already have shortened that list.
-    """
-    rule = constraint.match_attribute, constraint.distinct_attribute
-    others = (item for item in devices.constraints if (item.match_attribute, item.distinct_attribute) != rule)
-    return {"constraints": tuple(others)}
+    requests = dropping(name=name)(devices.requests)
+    return devices.model_copy(update={"requests": requests, "constraints": tuple(constraints)})

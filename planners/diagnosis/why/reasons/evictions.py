@@ -9,21 +9,18 @@ the rule from a snapshot (see `base`).
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from .....framework.rules.budgets import budgets, charged_budgets
 from .....framework.rules.preemptor_priority import min_preemptor_priority
 from .....models.kubernetes.annotations import NON_PREEMPTIBLE
-from .base import Reason, listed, on_pods, on_specs
+from ...edits import at, dropping, dropping_keys, on_pods, on_specs, set_to
+from .base import Reason, listed
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.kubernetes.pod import Pod
-    from .....models.snapshot import Snapshot
     from .base import Subject
 
 GUARD = "allowDisruptionByPriorityGreaterThanOrEqual"
@@ -35,51 +32,33 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     yield from _guards(subject)
     yield from _terminating(subject)
     yield from _limits(subject)
-    if any(NON_PREEMPTIBLE in pod.metadata.annotations for pod in subject.cluster.snapshot.pods):
+    if keys := {p.key for p in subject.cluster.snapshot.pods if NON_PREEMPTIBLE in p.metadata.annotations}:
+        lift = on_pods(keys, at("metadata.annotations", dropping_keys(NON_PREEMPTIBLE)))
         text = "limit: no eviction of pods that Volcano or KAI treats as non-preemptible"
         yield Reason(
-            kind="limit", object="non-preemptible pods", field="preemptibility", text=text, lift=_preemptible
+            kind="limit", object="non-preemptible pods", field="preemptibility", text=text, lift=lift
         )
-
-
-def _preemptible(snapshot: Snapshot) -> Snapshot:
-    pods = list(snapshot.pods)
-    for k, pod in enumerate(pods):
-        annotations = dict(pod.metadata.annotations)
-        if annotations.pop(NON_PREEMPTIBLE, None):
-            pods[k] = pod.model_copy(
-                update={"metadata": pod.metadata.model_copy(update={"annotations": annotations})}
-            )
-    return replace(snapshot, pods=tuple(pods))
 
 
 def _limits(subject: Subject) -> Iterator[Reason]:
     """Yield each limit that the round was given."""
     limits = subject.cluster.snapshot.limits
-    # For each limit: its command-line option, its description, and the field value that removes it.
-    active_limits: list[tuple[str, str, dict[str, Any]]] = []
-    if limits.evictions is not None:
-        active_limits.append(
-            ("--max-evictions", f"at most {limits.evictions} evictions", {"evictions": None})
-        )
-    if limits.violations is not None:
-        description = f"at most {limits.violations} PodDisruptionBudget violations"
-        active_limits.append(("--max-violations", description, {"violations": None}))
-    if limits.never:
-        description = f"no eviction of {listed([str(pods) for pods in limits.never])}"
-        active_limits.append(("--never-evict", description, {"never": ()}))
-    for option, description, cleared in active_limits:
-        yield Reason(
-            kind="limit",
-            object="the limits on evictions",
-            field=option,
-            text=f"limit: {description}",
-            lift=partial(_without_limit, cleared),
-        )
-
-
-def _without_limit(cleared: Mapping[str, Any], snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, limits=replace(snapshot.limits, **cleared))
+    # For each limit: its command-line option, its field, the value that removes it, and its description.
+    for option, field, unset, text in (
+        ("--max-evictions", "evictions", None, f"at most {limits.evictions} evictions"),
+        (
+            "--max-violations",
+            "violations",
+            None,
+            f"at most {limits.violations} PodDisruptionBudget violations",
+        ),
+        ("--never-evict", "never", (), f"no eviction of {listed([str(pods) for pods in limits.never])}"),
+    ):
+        if getattr(limits, field) != unset:
+            lift = at(f"limits.{field}", set_to(unset))
+            yield Reason(
+                kind="limit", object="the limits on evictions", field=option, text=f"limit: {text}", lift=lift
+            )
 
 
 def _preemption_policies(subject: Subject) -> Iterator[Reason]:
@@ -93,7 +72,7 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
                 object=f"Pod {info.key}",
                 field="spec.preemptionPolicy",
                 text="preemptionPolicy Never: it may evict no pod",
-                lift=on_specs(subject.keys_of_class(info), lambda spec: {"preemption_policy": None}),
+                lift=on_specs(subject.keys_of_class(info), "preemption_policy", set_to(None)),
             )
 
 
@@ -122,7 +101,7 @@ def _guards(subject: Subject) -> Iterator[Reason]:
             field=f"spec.{GUARD}",
             text=f"guard: only priority {guard} or higher may evict {'it' if len(keys) == 1 else 'them'} "
             "beyond a budget",
-            lift=on_pods(frozenset(keys), _unguarded),
+            lift=on_specs(set(keys), "allow_disruption_by_priority_greater_than_or_equal", set_to(None)),
             facts={"guard": guard, "pods": keys},
         )
     for number in sorted(covered):
@@ -133,19 +112,9 @@ def _guards(subject: Subject) -> Iterator[Reason]:
             object=f"PodDisruptionBudget {budget.key}",
             field="status.disruptionsAllowed",
             text=f"disruption budget with {budget.allowed} disruption{plural} allowed",
-            lift=partial(_without_budget, budget.key),
+            lift=at("pod_disruption_budgets", dropping(key=budget.key)),
             facts={"allowed": budget.allowed},
         )
-
-
-def _unguarded(pod: Pod) -> Pod:
-    changed = {"allow_disruption_by_priority_greater_than_or_equal": None}
-    return pod.model_copy(update={"spec": pod.spec.model_copy(update=changed)})
-
-
-def _without_budget(key: str, snapshot: Snapshot) -> Snapshot:
-    remaining = tuple(item for item in snapshot.pod_disruption_budgets if item.key != key)
-    return replace(snapshot, pod_disruption_budgets=remaining)
 
 
 def _terminating(subject: Subject) -> Iterator[Reason]:
@@ -158,10 +127,6 @@ def _terminating(subject: Subject) -> Iterator[Reason]:
             object=f"Pod {listed(keys)}",
             field="metadata.deletionTimestamp",
             text="resources held by terminating pods",
-            lift=partial(_without_pods, terminating),
+            lift=at("pods", lambda pods: tuple(pod for pod in pods if pod.key not in terminating)),
             facts={"pods": keys},
         )
-
-
-def _without_pods(keys: frozenset[str], snapshot: Snapshot) -> Snapshot:
-    return replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.key not in keys))

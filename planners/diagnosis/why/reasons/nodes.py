@@ -8,15 +8,18 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from .....framework.definitions import names
 from .....framework.index.shortfalls import format_condition
-from .....framework.index.taints import HARD_EFFECTS, tolerates
+from .....framework.index.taints import HARD_EFFECTS
+from .....instances.gangs.kueue_flavors import taint_text
 from .....models.kubernetes.label_selectors import requirement
 from .....models.kubernetes.node import Taint
 from .....models.kubernetes.pod import Toleration
-from .base import Reason, is_filtered_by, listed, on_specs
+from .....models.node_matching import first_untolerated
+from ...edits import REQUIRED, adding, at, dropping, dropping_keys, on_specs, set_to
+from .base import Reason, is_filtered_by, listed
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -24,9 +27,10 @@ if TYPE_CHECKING:
     from .....framework.index.podinfo import PodInfo
     from .....models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
     from .....models.kubernetes.pod import PodSpec
-    from .base import Subject
+from .base import Subject
 
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
+_AFFINITY = f"affinity.node_affinity.{REQUIRED}"
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
@@ -54,30 +58,21 @@ def _taints(subject: Subject) -> Iterator[Reason]:
                 nodes_by_taint.setdefault(key, (taint, []))[1].append(node.name)
     for taint, nodes in nodes_by_taint.values():
         if _untolerated(subject, taint):
-            value = f"={taint.value}" if taint.value else ""
-            description = f"{taint.key}{value}:{taint.effect}"
             toleration = Toleration(key=taint.key, operator="Equal", value=taint.value, effect=taint.effect)
             yield Reason(
                 kind="taint",
                 object=f"Node {listed(nodes)}",
                 field="spec.taints",
-                text=f"taint {description}, which it does not tolerate",
-                lift=on_specs(subject.keys, partial(_tolerate, toleration)),
+                text=f"taint {taint_text(taint)}, which it does not tolerate",
+                lift=on_specs(subject.keys, "tolerations", adding(toleration)),
                 facts={"key": taint.key, "value": taint.value, "effect": taint.effect, "nodes": nodes},
             )
 
 
 def _untolerated(subject: Subject, taint: Taint) -> bool:
     """Whether some of the pods do not tolerate a taint."""
-    gates = subject.cluster.gates
-    return any(
-        not any(tolerates(t, taint, gates) for t in info.pod.spec.tolerations)
-        for info in subject.representatives
-    )
-
-
-def _tolerate(toleration: Toleration, spec: PodSpec) -> dict[str, Any]:
-    return {"tolerations": (*spec.tolerations, toleration)}
+    tolerations = (info.pod.spec.tolerations for info in subject.representatives)
+    return any(first_untolerated([taint], each, subject.cluster.gates) for each in tolerations)
 
 
 def _with_cordons(subject: Subject, taints: list[Reason]) -> list[Reason]:
@@ -102,7 +97,7 @@ def _cordon(subject: Subject, nodes: list[str]) -> Reason:
         object=f"Node {listed(nodes)}",
         field="spec.unschedulable",
         text="cordoned" if len(nodes) == 1 else f"{len(nodes)} nodes are cordoned",
-        lift=on_specs(subject.keys, partial(_tolerate, toleration)),
+        lift=on_specs(subject.keys, "tolerations", adding(toleration)),
         facts={"nodes": nodes},
     )
 
@@ -124,7 +119,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=f"spec.nodeSelector[{key}]",
             text=f"nodeSelector {key}={value}",
-            lift=on_specs(subject.keys_of_class(info), partial(_without_label, key, value)),
+            lift=on_specs(subject.keys_of_class(info), "node_selector", dropping_keys(key)),
             facts={"key": key, "value": value},
         )
     required = _required(spec)
@@ -138,7 +133,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=path,
             text=f"required node affinity {terms if terms.strip('()') else 'with no requirements'}",
-            lift=on_specs(subject.keys_of_class(info), partial(_without_affinity, required)),
+            lift=on_specs(subject.keys_of_class(info), _AFFINITY, set_to(None)),
         )
         return
     [term] = required.node_selector_terms
@@ -151,7 +146,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=owner,
             field=f"{path}.nodeSelectorTerms[0].{field_name}",
             text=f"required node affinity {_describe(item)}",
-            lift=on_specs(subject.keys_of_class(info), partial(_without_requirement, item)),
+            lift=on_specs(subject.keys_of_class(info), _AFFINITY, partial(_without_requirement, item)),
             facts={
                 "key": item.key,
                 "operator": item.operator,
@@ -174,31 +169,8 @@ def _term(term: NodeSelectorTerm) -> str:
     return ", ".join(map(_describe, (*term.match_expressions, *term.match_fields)))
 
 
-def _without_label(key: str, value: str, spec: PodSpec) -> dict[str, Any]:
-    remaining = {k: v for k, v in spec.node_selector.items() if (k, v) != (key, value)}
-    return {"node_selector": remaining}
-
-
-def _without_affinity(required: NodeSelector, spec: PodSpec) -> dict[str, Any]:
-    return _with_required(spec, None) if _required(spec) == required else {}
-
-
-def _without_requirement(item: NodeSelectorRequirement, spec: PodSpec) -> dict[str, Any]:
-    required = _required(spec)
+def _without_requirement(item: NodeSelectorRequirement, required: NodeSelector | None) -> NodeSelector | None:
     if required is None or len(required.node_selector_terms) != 1:
-        return {}
-    [term] = required.node_selector_terms
-    expressions = tuple(each for each in term.match_expressions if each != item)
-    fields = tuple(each for each in term.match_fields if each != item)
-    if not expressions and not fields:
-        return _with_required(spec, None)  # a term with no requirements would match nothing
-    shorter = term.model_copy(update={"match_expressions": expressions, "match_fields": fields})
-    return _with_required(spec, required.model_copy(update={"node_selector_terms": (shorter,)}))
-
-
-def _with_required(spec: PodSpec, required: NodeSelector | None) -> dict[str, Any]:
-    assert spec.affinity is not None
-    assert spec.affinity.node_affinity is not None
-    changed = {"required_during_scheduling_ignored_during_execution": required}
-    node_affinity = spec.affinity.node_affinity.model_copy(update=changed)
-    return {"affinity": spec.affinity.model_copy(update={"node_affinity": node_affinity})}
+        return required
+    shorter: NodeSelector = at("node_selector_terms.match_expressions|match_fields", dropping(item))(required)
+    return None if shorter.node_selector_terms[0].is_empty else shorter  # an empty term would match nothing

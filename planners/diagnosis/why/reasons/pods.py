@@ -15,15 +15,16 @@ from .....framework.index.affinity import parse_term
 from .....framework.index.shortfalls import describe_selector
 from .....framework.rules.spread import hard_constraints
 from .....models.kubernetes.pod import TopologySpreadConstraint
-from .base import Reason, is_filtered_by, listed, on_pods, on_specs
+from ...edits import REQUIRED, SPREAD, dropping, on_specs, set_to
+from .base import Reason, is_filtered_by, listed
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.spread import SpreadConstraint
     from .....models.kubernetes.affinity import PodAffinityTerm
-    from .....models.kubernetes.pod import Pod, PodSpec
+    from .....models.kubernetes.pod import Pod
     from .base import Subject
 
 # A pod with a constraint of its own gets no default constraints, so adding this one lifts them.
@@ -56,9 +57,7 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 object="KubeSchedulerConfiguration",
                 field="PodTopologySpreadArgs.defaultConstraints",
                 text="default constraints " + ", ".join(map(_describe, parsed)),
-                lift=on_specs(
-                    subject.keys_of_class(info), lambda spec: {"topology_spread_constraints": (_SOFT,)}
-                ),
+                lift=on_specs(subject.keys_of_class(info), SPREAD, set_to((_SOFT,))),
             )
         return
     for constraint in parsed:
@@ -67,7 +66,7 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=f"Pod {info.key}",
             field=f"spec.topologySpreadConstraints[{constraint.index}]",
             text=f"topologySpreadConstraint {_describe(constraint)}",
-            lift=on_specs(subject.keys_of_class(info), partial(_softened, constraints[constraint.index])),
+            lift=on_specs(subject.keys_of_class(info), SPREAD, partial(_softened, constraint.topology_key)),
             facts={"constraint": constraint.index},
         )
 
@@ -77,7 +76,7 @@ def _hard_constraints(subject: Subject, info: PodInfo) -> tuple[SpreadConstraint
     cluster = subject.cluster
     if info.scheduler not in cluster.profiles:
         first_profile = next(iter(cluster.profiles))
-        assign_profile = on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first_profile})
+        assign_profile = on_specs(subject.keys_of_class(info), "scheduler_name", set_to(first_profile))
         cluster = build_cluster(assign_profile(cluster.snapshot), like=cluster)
     return hard_constraints(cluster, cluster.pod_index[info.key])
 
@@ -88,22 +87,16 @@ def _describe(constraint: SpreadConstraint) -> str:
     return f"maxSkew {constraint.max_skew} over {constraint.topology_key}{min_domains}, pods {pods}"
 
 
-def _softened(constraint: TopologySpreadConstraint, spec: PodSpec) -> dict[str, Any]:
+def _softened(key: str, constraints: Sequence[TopologySpreadConstraint]) -> Any:
     """Return the constraints with one of them made soft; removing all would enable the defaults.
 
     It is found by its key, since other fields may have changed. The API allows one hard and one soft
     constraint for each key, so it is removed if there is a soft one already.
     """
-    constraints, key = spec.topology_spread_constraints, constraint.topology_key
-    has_soft = any(item.topology_key == key and not item.is_hard for item in constraints)
+    if any(item.topology_key == key and not item.is_hard for item in constraints):
+        return dropping(topology_key=key, is_hard=True)(constraints)
     soft = {"when_unsatisfiable": "ScheduleAnyway", "min_domains": None, "fallback_criteria": ()}
-    return {
-        "topology_spread_constraints": tuple(
-            item.model_copy(update=soft) if item.topology_key == key else item
-            for item in constraints
-            if not (has_soft and item.topology_key == key and item.is_hard)
-        )
-    }
+    return tuple(item.model_copy(update=soft) if item.topology_key == key else item for item in constraints)
 
 
 # -- inter-pod affinity --
@@ -124,7 +117,9 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 object=f"Pod {info.key}",
                 field=field,
                 text=f"required {field_name} {_describe_term(subject, info.pod, term)}",
-                lift=on_specs(subject.keys_of_class(info), partial(_without_term, attribute, term)),
+                lift=on_specs(
+                    subject.keys_of_class(info), f"affinity.{attribute}.{REQUIRED}", dropping(term)
+                ),
                 facts={"term": number},
             )
 
@@ -138,15 +133,6 @@ def _describe_term(subject: Subject, pod: Pod, term: PodAffinityTerm) -> str:
     else:
         scope = f" in {listed(sorted(parsed.namespaces))}"
     return f"over {term.topology_key}, pods {describe_selector(parsed.selector)}{scope}"
-
-
-def _without_term(attribute: str, term: PodAffinityTerm, spec: PodSpec) -> dict[str, Any]:
-    rules = getattr(spec.affinity, attribute) if spec.affinity else None
-    if spec.affinity is None or rules is None:
-        return {}
-    remaining = tuple(item for item in rules.required if item != term)
-    changed = rules.model_copy(update={"required_during_scheduling_ignored_during_execution": remaining})
-    return {"affinity": spec.affinity.model_copy(update={attribute: changed})}
 
 
 def _terms_of_others(subject: Subject) -> Iterator[Reason]:
@@ -177,13 +163,6 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
             object=f"Pod {listed(keys)}",
             field="spec.affinity.podAntiAffinity",
             text=f"{text} of {'a running pod' if len(keys) == 1 else f'{len(keys)} running pods'}",
-            lift=on_pods(frozenset(keys), partial(_without_anti_affinity_terms, terms)),
+            lift=on_specs(set(keys), f"affinity.pod_anti_affinity.{REQUIRED}", dropping(*terms)),
             facts={"pods": keys, "topologyKey": terms[0].topology_key},
         )
-
-
-def _without_anti_affinity_terms(terms: list[PodAffinityTerm], pod: Pod) -> Pod:
-    spec = pod.spec
-    for term in terms:
-        spec = spec.model_copy(update=_without_term("pod_anti_affinity", term, spec))
-    return pod.model_copy(update={"spec": spec})

@@ -8,8 +8,6 @@ the rule from a snapshot (see `base`).
 
 from __future__ import annotations
 
-from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 from .....framework.index.group_names import group_name
@@ -17,19 +15,23 @@ from .....framework.rules.groups import TOO_FEW
 from .....framework.rules.hierarchy import NO_QUORUM_SUFFIX, groups_needed, hierarchy
 from .....instances.gangs.translation import HELD
 from .....models.kubernetes.queueing import NO_FLAVOR
-from .....models.kubernetes.scheduling import BasicPolicy, SchedulingConstraints, SchedulingPolicy
-from .base import Reason, on_specs
+from .....models.kubernetes.scheduling import BasicPolicy, SchedulingPolicy
+from ...edits import TOPOLOGY, at, dropping, on_group, on_pods, on_specs, set_to
+from .base import Reason
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Iterator
     from typing import Any
 
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.groups import Group
-    from .....models.kubernetes.pod import PodSchedulingGate, PodSpec
     from .....models.kubernetes.scheduling import GroupSpec
     from .....models.snapshot import Snapshot
     from .base import Subject
+
+
+_without_group = at("spec.scheduling_group|workload_ref", set_to(None))
+_without_gang = at("scheduling_policy", set_to(SchedulingPolicy(basic=BasicPolicy())))
 
 
 def reasons(subject: Subject) -> Iterator[Reason]:
@@ -54,13 +56,9 @@ def _gates(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             field="spec.schedulingGates",
             text=f"scheduling gate {gate.name}"
             + (f": {hold_reason}" if hold_reason and gate == HELD else ""),
-            lift=on_specs(subject.keys_of_class(info), partial(_without_gate, gate)),
+            lift=on_specs(subject.keys_of_class(info), "scheduling_gates", dropping(gate)),
             facts={"gate": gate.name},
         )
-
-
-def _without_gate(gate: PodSchedulingGate, spec: PodSpec) -> dict[str, Any]:
-    return {"scheduling_gates": tuple(item for item in spec.scheduling_gates if item != gate)}
 
 
 def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
@@ -72,7 +70,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=f"Pod {info.key}",
             field="spec.schedulerName",
             text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
-            lift=on_specs(subject.keys_of_class(info), lambda spec: {"scheduler_name": first_profile}),
+            lift=on_specs(subject.keys_of_class(info), "scheduler_name", set_to(first_profile)),
         )
 
 
@@ -93,7 +91,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="spec.schedulingGroup" if not reference.workload else "spec.workloadRef",
             text=f"the group {group.key}, which is not in the input",
-            lift=on_specs(members, _without_group),  # no pod refers to the missing group any more
+            lift=on_pods(members, _without_group),  # no pod refers to the missing group any more
         )
         return
     # Skip two causes of waiting that other reasons cover: too few members (`minCount` below), and too few
@@ -104,7 +102,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="(all of its members)",
             text=f"the group {group.key}, which is not ready for scheduling: {group.waiting_reason}",
-            lift=on_specs(subject.keys, _without_group),  # the subject leaves, and the group itself remains
+            lift=on_pods(subject.keys, _without_group),  # the subject leaves, and the group itself remains
         )
     if group.min_count is not None:
         yield Reason(
@@ -112,7 +110,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="spec.schedulingPolicy.gang.minCount",
             text=f"gang of at least {group.min_count} pods",
-            lift=partial(on_group, group.key, _without_gang),
+            lift=on_group(group.key, _without_gang),
             facts={"minCount": group.min_count, "waiting": len(group.pending), "running": len(group.running)},
         )
     for key in group.topology_keys:
@@ -121,7 +119,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="spec.schedulingConstraints.topology",
             text=f"all of the group in one {key}",
-            lift=partial(on_group, group.key, partial(_without_topology_key, key)),
+            lift=on_group(group.key, at(TOPOLOGY, dropping(key=key))),
             facts={"key": key},
         )
 
@@ -136,10 +134,6 @@ def _waits_for_more_groups(subject: Subject, group: Group) -> bool:
     ancestors = tree.ancestors_of_pod_group(group.key)
     all_ancestors_exist = bool(ancestors) and tree.complete(ancestors)
     return has_no_quorum_message and all_ancestors_exist
-
-
-def _without_group(spec: PodSpec) -> dict[str, Any]:
-    return {"scheduling_group": None, "workload_ref": None}
 
 
 def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
@@ -159,7 +153,7 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
                 object=owner,
                 field="spec.schedulingPolicy.gang.minGroupCount",
                 text=f"at least {groups_needed(item.spec)} of its groups start together",
-                lift=partial(on_group, key, _without_gang),
+                lift=on_group(key, _without_gang),
                 facts={"minGroupCount": groups_needed(item.spec)},
             )
         for constraint in item.spec.scheduling_constraints.topology:
@@ -169,7 +163,7 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
                     object=owner,
                     field="spec.schedulingConstraints.topology",
                     text=f"all of its groups in one {constraint.key}",
-                    lift=partial(on_group, key, partial(_without_topology_key, constraint.key)),
+                    lift=on_group(key, at(TOPOLOGY, dropping(key=constraint.key))),
                     facts={"key": constraint.key},
                 )
 
@@ -188,43 +182,3 @@ def _spec_of(snapshot: Snapshot, key: str, reference: Any) -> GroupSpec | None:
             None,
         )
     return next((item.spec for item in snapshot.pod_groups if item.key == key), None)
-
-
-def on_group(key: str, change: Callable[[GroupSpec], dict[str, Any]], snapshot: Snapshot) -> Snapshot:
-    """Return the snapshot with the fields that `change` returns set in the spec of the group `key`.
-
-    That spec belongs to a PodGroup, a CompositePodGroup or a template of a Workload.
-    """
-
-    def apply(item: Any) -> Any:
-        if item.key != key:
-            return item
-        return item.model_copy(update={"spec": item.spec.model_copy(update=change(item.spec))})
-
-    def in_workload(item: Any) -> Any:
-        # The key of a template's group starts with the Workload's key and the template's name.
-        templates = tuple(
-            each.model_copy(update=change(each))
-            if (key + "/").startswith(f"{item.key}/{each.name}/")
-            else each
-            for each in item.spec.pod_group_templates
-        )
-        return item.model_copy(
-            update={"spec": item.spec.model_copy(update={"pod_group_templates": templates})}
-        )
-
-    return replace(
-        snapshot,
-        pod_groups=tuple(map(apply, snapshot.pod_groups)),
-        composite_pod_groups=tuple(map(apply, snapshot.composite_pod_groups)),
-        workloads=tuple(map(in_workload, snapshot.workloads)),
-    )
-
-
-def _without_gang(spec: GroupSpec) -> dict[str, Any]:
-    return {"scheduling_policy": SchedulingPolicy(basic=BasicPolicy())}
-
-
-def _without_topology_key(key: str, spec: GroupSpec) -> dict[str, Any]:
-    remaining = tuple(item for item in spec.scheduling_constraints.topology if item.key != key)
-    return {"scheduling_constraints": SchedulingConstraints(topology=remaining)}

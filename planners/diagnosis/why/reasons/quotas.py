@@ -15,14 +15,14 @@ from .....framework.index.quota_charges import charges_by_nodes, is_charged
 from .....framework.rules.queue_preemption import may_evict
 from .....framework.state.state import State
 from .....models.kubernetes.queueing import ALL_PRIORITIES, UNQUEUED
-from .base import Reason, on_specs
+from ...edits import at, on_specs, set_to
+from .base import Reason
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator
 
     from .....framework.index.cluster import Cluster
     from .....framework.index.podinfo import PodInfo
-    from .....models.kubernetes.pod import PodSpec
     from .....models.quota_tree import Quota, QuotaUsage
     from .....models.snapshot import Snapshot
     from .base import Subject
@@ -47,12 +47,13 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
         # A queue's policy lists the classes of victims that it may preempt. Lifting it allows them all.
         victim_classes = {(pod.spec.queueing or UNQUEUED).victim_class for pod in cluster.snapshot.pods}
         victim_classes.discard("")  # pods without a class need no permission
+        policy = {"preempts": tuple(sorted(victim_classes)), "evicts_below": ALL_PRIORITIES}
         yield Reason(
             kind="limit",
             object="the preemption policy",
             field="preemption",
             text="limit: the queues do not let it preempt every pod of lower priority",
-            lift=on_specs(subject.keys, partial(_preempting, tuple(sorted(victim_classes)))),
+            lift=on_specs(subject.keys, "queueing", lambda old: (old or UNQUEUED).model_copy(update=policy)),
         )
 
 
@@ -86,7 +87,7 @@ def _quota_limits(subject: Subject) -> Iterator[Reason]:
                 object=quota.owner,
                 field=quota.field,
                 text=f"quota of {limit}, with {quota.text(used)} in use",
-                lift=partial(_unlimited, name),
+                lift=at("quotas", at("limit", set_to(None), name=name)),
                 facts={"resource": quota.resource, "limit": quota.limit, "used": used},
             )
 
@@ -137,14 +138,3 @@ def _lending_all(name: str, snapshot: Snapshot) -> Snapshot:
         quotas[parent_name] = parent
         parent_name = parent.parent
     return replace(snapshot, quotas=tuple(quotas.values()))
-
-
-def _preempting(classes: tuple[str, ...], spec: PodSpec) -> dict[str, object]:
-    """Return the spec fields that let a pod preempt victims of the given classes."""
-    policy = {"preempts": classes, "evicts_below": ALL_PRIORITIES}
-    return {"queueing": (spec.queueing or UNQUEUED).model_copy(update=policy)}
-
-
-def _unlimited(name: str, snapshot: Snapshot) -> Snapshot:
-    quotas = (replace(quota, limit=None) if quota.name == name else quota for quota in snapshot.quotas)
-    return replace(snapshot, quotas=tuple(quotas))

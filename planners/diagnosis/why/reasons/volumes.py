@@ -9,21 +9,20 @@ the rule from a snapshot (see `base`).
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from .....framework.definitions import names
 from .....framework.volumes.storage import is_bound
 from .....framework.volumes.zones import LABELS
+from ...edits import at, dropping, dropping_keys, in_turn, on_specs, set_to
 from ...volume_locations import location_of
-from .base import Reason, is_filtered_by, on_specs
+from .base import Lift, Reason, is_filtered_by
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .....models.kubernetes.pod import PodSpec
-    from .....models.kubernetes.storage import CSINode, PersistentVolume, PersistentVolumeClaim
+    from .....models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim
     from .....models.kubernetes.volumes import Volume
     from .....models.snapshot import Snapshot
     from .base import Subject
@@ -68,13 +67,9 @@ def _volume(info: PodInfo, volume: Volume, kind: str, text: str) -> Reason:
         object=f"Pod {info.key}",
         field=f"spec.volumes[{volume.name}]",
         text=text,
-        lift=on_specs(frozenset({info.key}), partial(_without_volume, volume.name)),
+        lift=on_specs({info.key}, "volumes", dropping(name=volume.name)),
         facts={"volume": volume.name},
     )
-
-
-def _without_volume(name: str, spec: PodSpec) -> dict[str, Any]:
-    return {"volumes": tuple(item for item in spec.volumes if item.name != name)}
 
 
 def _of_claim(
@@ -104,44 +99,25 @@ def _of_claim(
             object=f"PersistentVolume {persistent_volume.name}",
             field="spec.nodeAffinity",
             text=f"volume {persistent_volume.name} of claim {name} is restricted to specific nodes",
-            lift=partial(_without_node_affinity, persistent_volume.name),
+            lift=_without_node_affinity(persistent_volume.name),
             facts={"volume": persistent_volume.name, "claim": claim.key},
             location=location_of(persistent_volume),
         )
     if RWOP in claim.spec.access_modes:
+        modes = tuple("ReadWriteOnce" if mode == RWOP else mode for mode in claim.spec.access_modes)
         yield Reason(
             kind="volumeExclusive",
             object=f"PersistentVolumeClaim {claim.key}",
             field="spec.accessModes",
             text=f"claim {name} is for one pod at a time ({RWOP})",
-            lift=partial(_without_exclusive_use, claim.key),
+            lift=at("persistent_volume_claims", at("spec.access_modes", set_to(modes), key=claim.key)),
             facts={"claim": claim.key},
         )
 
 
-def _without_node_affinity(name: str, snapshot: Snapshot) -> Snapshot:
-    def relaxed(volume: PersistentVolume) -> PersistentVolume:
-        if volume.name != name:
-            return volume
-        labels = {key: value for key, value in volume.metadata.labels.items() if key not in LABELS}
-        return volume.model_copy(
-            update={
-                "spec": volume.spec.model_copy(update={"node_affinity": None}),
-                "metadata": volume.metadata.model_copy(update={"labels": labels}),
-            }
-        )
-
-    return replace(snapshot, persistent_volumes=tuple(map(relaxed, snapshot.persistent_volumes)))
-
-
-def _without_exclusive_use(key: str, snapshot: Snapshot) -> Snapshot:
-    def relaxed(claim: PersistentVolumeClaim) -> PersistentVolumeClaim:
-        if claim.key != key:
-            return claim
-        modes = tuple("ReadWriteOnce" if mode == RWOP else mode for mode in claim.spec.access_modes)
-        return claim.model_copy(update={"spec": claim.spec.model_copy(update={"access_modes": modes})})
-
-    return replace(snapshot, persistent_volume_claims=tuple(map(relaxed, snapshot.persistent_volume_claims)))
+def _without_node_affinity(name: str) -> Lift:
+    unlabel = at("metadata.labels", dropping_keys(*LABELS), name=name)
+    return at("persistent_volumes", in_turn(unlabel, at("spec.node_affinity", set_to(None), name=name)))
 
 
 def _limits(snapshot: Snapshot) -> Iterator[Reason]:
@@ -157,17 +133,6 @@ def _limits(snapshot: Snapshot) -> Iterator[Reason]:
             object="CSINode",
             field=f"spec.drivers[{name}].allocatable.count",
             text=f"volume attachment limit of driver {name}",
-            lift=partial(_unlimited, name),
+            lift=at("csi_nodes.spec.drivers", at("allocatable", set_to(None), name=name)),
             facts={"driver": name},
         )
-
-
-def _unlimited(name: str, snapshot: Snapshot) -> Snapshot:
-    def relaxed(item: CSINode) -> CSINode:
-        drivers = tuple(
-            driver.model_copy(update={"allocatable": None}) if driver.name == name else driver
-            for driver in item.spec.drivers
-        )
-        return item.model_copy(update={"spec": item.spec.model_copy(update={"drivers": drivers})})
-
-    return replace(snapshot, csi_nodes=tuple(map(relaxed, snapshot.csi_nodes)))

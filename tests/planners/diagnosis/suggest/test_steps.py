@@ -15,14 +15,13 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.instances.what_if.file import read_changes
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 from kubestow.planners.comparison.what_if import with_daemons_and_budgets
-from kubestow.planners.diagnosis.suggest.extensions import IncrementalTrials
 from kubestow.planners.diagnosis.suggest.master import MasterProblem
-from kubestow.planners.diagnosis.suggest.question import question_of, subjects_of, suggest
+from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.step import Menu, Step
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.planners.diagnosis.why import core
 from kubestow.reports.diagnosis.suggest import suggest_report
-from kubestow.solver.api import solve, solve_round
+from kubestow.solver.api import solve
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 from kubestow.solver.options import SolveOptions
 
@@ -375,20 +374,15 @@ def test_pod_is_moved_only_if_it_fits_elsewhere(spare, steps):
     assert all(item.kubectl[0].endswith("/default/pods/web-0/eviction -f -") for item in answer.suggestions)
 
 
-def test_quick_trial_keeps_the_best_plan_and_claims_no_proof():
+def test_quick_trial_keeps_the_best_plan_and_claims_no_proof(monkeypatch):
     """In large rounds, a quick trial only adds the pod to the best plan instead of solving the round again.
 
     Its failures prove nothing, so a cheaper suggestion may exist.
     """
     snapshot = cluster(node("n", cpu="2"), BIG.taint("dedicated"), P, pod("first").req(cpu="2").priority(20))
-    before = solve_round(snapshot, OPTIONS)
-    [(subject, equivalent_pods)] = subjects_of(before, ["p"])
-    question = question_of(
-        snapshot, before, subject, equivalent_pods, SuggestOptions(), OPTIONS, apply_changes, seconds=60.0
-    )
-    question = replace(question, quick_trials=IncrementalTrials(question.trials, before, subject.keys))
-    question.run(lambda *_: None)
-    best = question.answer().suggestions[0]
+    monkeypatch.setattr("kubestow.planners.diagnosis.suggest.question._SMALL_NODES", 0)
+    monkeypatch.setattr("kubestow.planners.diagnosis.suggest.question._MIN_ROUNDS", 10**9)
+    best = suggest(snapshot, ["p"], SuggestOptions(), OPTIONS, apply_changes).answers[0].suggestions[0]
     assert ([step.kind for step in best.steps], best.placed) == (["toleration"], {"default/p": "big"})
     assert (best.left_out, best.cheapest, best.proven) == ((), False, False)
 
