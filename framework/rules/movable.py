@@ -13,14 +13,13 @@ Sources: kubectl drain; cluster-autoscaler's and Karpenter's annotations; docs/m
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal, get_args
 
 from ...models.kubernetes.annotations import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from ...models.kubernetes.controllers import Job
-from ...models.lifecycle.daemons import is_daemon, is_mirror
+from ...models.lifecycle.daemons import DeletedWithNode, why_deleted_with_node
 from ...models.lifecycle.eviction import ignores_budgets
 from ...models.lifecycle.jobs import failing_jobs, retries_left
-from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
@@ -63,9 +62,7 @@ UnmovableReason = Literal[
 ]
 """Why a running pod may not move."""
 
-DELETED_WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(
-    {"daemon", "mirror", "terminating", "stops-with-node"}
-)
+DELETED_WITH_NODE: Final[frozenset[UnmovableReason]] = frozenset(get_args(DeletedWithNode))
 """The reasons of pods that go away with their node, and so do not prevent emptying it."""
 
 DESCRIPTIONS: Final[Mapping[UnmovableReason, str]] = {
@@ -230,11 +227,11 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
     info = cluster.pods[i]
     pod = info.pod
     annotations = pod.metadata.annotations
-    if is_daemon(pod) or is_mirror(pod):
-        yield "daemon" if is_daemon(pod) else "mirror"
+    factory = _factory(cluster)
+    if ending := why_deleted_with_node(pod, factory.owners.kinds):
+        yield ending
         return
     volumes = local_data(pod)
-    factory = _factory(cluster)
     template = factory.owners.template(pod)
     owner = factory.owners.of(pod)
     # The pod's scheduler and that of its template must both have a profile. The default name in a template
@@ -243,8 +240,6 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
     use_annotations = not options.ignore_annotations
     matches_never_move = any(each.matches(info.namespace, info.labels) for each in options.never_move)
     rules: tuple[tuple[UnmovableReason, bool], ...] = (
-        ("terminating", info.terminating),
-        ("stops-with-node", stops_with_node(factory.owners.kinds, pod)),
         ("no-controller", pod.metadata.controller is None),
         ("other-scheduler", not schedulers <= cluster.profiles.keys()),
         ("never-move", matches_never_move),

@@ -1,6 +1,6 @@
 """Node-bound pods: DaemonSet pods and mirrors of static pods."""
 
-from typing import Final
+from typing import Final, Literal
 
 from ..kubernetes.affinity import Affinity, NodeAffinity
 from ..kubernetes.annotations import MIRROR
@@ -10,6 +10,9 @@ from ..kubernetes.workload_kinds import KindTable
 from .owners import with_spec
 
 _NODE_NAME_FIELD: Final = "metadata.name"
+
+
+DeletedWithNode = Literal["daemon", "mirror", "terminating", "stops-with-node"]
 
 
 def is_daemon(pod: Pod) -> bool:
@@ -29,10 +32,18 @@ def belongs_to_node(pod: Pod) -> bool:
     return is_daemon(pod) or is_mirror(pod)
 
 
+def why_deleted_with_node(pod: Pod, kinds: KindTable) -> DeletedWithNode | None:
+    """Return why a pod does not prevent the removal of its node; None if it does."""
+    if belongs_to_node(pod):
+        return "daemon" if is_daemon(pod) else "mirror"
+    if pod.is_terminal or pod.is_terminating:
+        return "terminating"
+    return "stops-with-node" if kinds.controller_row(pod).stops_with_node else None
+
+
 def keeps_node_in_use(pod: Pod, kinds: KindTable) -> bool:
     """Whether a pod counts for its node. A node without such a pod is *empty*."""
-    is_ending = pod.is_terminal or pod.is_terminating
-    return not (is_ending or belongs_to_node(pod) or kinds.controller_row(pod).stops_with_node)
+    return why_deleted_with_node(pod, kinds) is None
 
 
 def target_node(pod: Pod) -> str:
