@@ -47,6 +47,8 @@ def compare_checkouts(other: Path, instance: str | None, *, quick: bool) -> Iter
     """Yield the median costs of solving a small and a large, quiet cluster, here and in another checkout."""
     parents = Path(kubestow.__file__).parents[1], other.resolve()
     with tempfile.TemporaryDirectory() as folder:
+        # Stale bytecode would slow down only one checkout. The first runs fill this cache.
+        bytecode = {} if quick else {"PYTHONPYCACHEPREFIX": folder, "PYTHONDONTWRITEBYTECODE": ""}
         if instance is None:
             instance = str(Path(folder, "steady.json"))
             size = f"--set=nodes={20 if quick else 5000}"
@@ -54,15 +56,18 @@ def compare_checkouts(other: Path, instance: str | None, *, quick: bool) -> Iter
         for source, repeats in ((catalogue.names()[0], 7), (instance, 3)):
             arguments = "solve", source, "-o", "json", "--time-limit=300"
             # The checkouts alternate, so that both meet the same load.
-            runs = [[_run(parent, *arguments) for parent in parents] for _ in range(1 if quick else repeats)]
+            runs = [
+                [_run(parent, *arguments, **bytecode) for parent in parents]
+                for _ in range(1 if quick else repeats)
+            ]
             for unit, ours, theirs in zip(("wall s", "CPU s", "MiB"), *np.median(runs, axis=0), strict=True):
                 yield f"{Path(source).name}, {unit}: {theirs:.2f} -> {ours:.2f}, ratio {ours / theirs:.2f}"
 
 
-def _run(parent: Path, *arguments: str) -> tuple[float, float, float]:
+def _run(parent: Path, *arguments: str, **variables: str) -> tuple[float, float, float]:
     """Run the kubestow in a folder; return its wall and CPU seconds, and its largest process's peak MiB."""
     command, start = [sys.executable, "-P", "-m", "kubestow", *arguments], time.monotonic()
-    environment = {**os.environ, "PYTHONPATH": str(parent)}
+    environment = {**os.environ, **variables, "PYTHONPATH": str(parent)}
     with subprocess.Popen(
         command, env=environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
     ) as process:
