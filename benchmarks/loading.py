@@ -53,7 +53,7 @@ def compare_checkouts(other: Path, instance: str | None, *, quick: bool) -> Iter
             instance = str(Path(folder, "steady.json"))
             size = f"--set=nodes={20 if quick else 5000}"
             _run(parents[0], "generate", "production", size, "--set=situation=steady", "-o", instance)
-        for source, repeats in ((catalogue.names()[0], 7), (instance, 3)):
+        for source, repeats in ((catalogue.names()[0], 21), (instance, 3)):
             arguments = "solve", source, "-o", "json", "--time-limit=300"
             # The checkouts alternate, so that both meet the same load.
             runs = [
