@@ -117,6 +117,8 @@ MOVED: Final[dict[str, str]] = {
     "solver.lns.params": "solver.lns.neighbourhoods",
     "solver.node_relaxation.integer_search": "solver.node_relaxation.integer_form",
     "solver.node_relaxation.rack_neighbourhoods": "solver.node_relaxation.integer_form",
+    "solver.backends.lexicographic": "planners.packing.lexicographic",
+    "solver.ordering.depth_first": "framework.planning.depth_first",
     "solver.plans.effort": "solver.timetable",
     "solver.provision.climb": "solver.backends.lexicographic",
     "solver.bounds.lp": "solver.backends.lp",

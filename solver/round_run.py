@@ -242,11 +242,8 @@ class RoundRun:
 
         outcome, value, *_ = self.greedy_run
         if not outcome.admissible:
-            return (
-                replace(result, best=outcome, valuation=value)
-                if value.costs < result.valuation.costs
-                else None
-            )
+            is_better = value.costs < result.valuation.costs
+            return replace(result, best=outcome, valuation=value) if is_better else None
         if self._late_baseline is None or value.costs > result.valuation.costs:
             return None
         plan = result_without_search(self._cluster, outcome, self._time.options.prefer)

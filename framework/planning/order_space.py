@@ -1,6 +1,6 @@
 """The states and steps of the exhaustive search for an order of evictions and bindings.
 
-A subclass supplies the rules, such as those of the Eviction API. `solver.ordering.depth_first` searches.
+A subclass supplies the rules, such as those of the Eviction API. `framework.planning.depth_first` searches.
 """
 
 from __future__ import annotations

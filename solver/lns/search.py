@@ -177,7 +177,7 @@ class LargeNeighbourhoodSearch:
             return self._cost
         variables, span = submodel.variables, submodel.high - submodel.low
         # The last tier has weight 1, the one above it 2, and so on. This only approximates their order;
-        # `_worsens` enforces it.
+        # `_accept` enforces it.
         tie_break = np.sum(
             [weight * cost[variables] for weight, cost in enumerate(reversed(self._tie_break_costs), 1)],
             axis=0,
@@ -189,12 +189,6 @@ class LargeNeighbourhoodSearch:
         objective = np.zeros_like(self._cost)
         objective[variables] = scale * self._cost[variables] + tie_break
         return objective
-
-    def _worsens(self, variables: Ints, change: Ints) -> bool:
-        """Whether a change makes the objective vector lexicographically worse."""
-        deltas = (int(cost[variables] @ change) for cost in self._protected_costs)
-        first_change = next((delta for delta in deltas if delta), 0)
-        return first_change > 0
 
     def variables_to_free(self, nodes: Ints) -> Ints:
         """Return the variables to free: those on `nodes`, then linked auxiliary ones, nearest first.
@@ -223,7 +217,9 @@ class LargeNeighbourhoodSearch:
             variables = step.submodel.variables[changed]
             delta = (values - step.base)[changed]
             is_stale = (self.point[variables] != step.base[changed]).any()  # another step changed them
-            if len(changed) and not is_stale and not self._worsens(variables, delta):
+            changes = [int(cost[variables] @ delta) for cost in self._protected_costs]
+            is_worse = changes > [0] * len(changes)
+            if len(changed) and not is_stale and not is_worse:
                 rows = self._submodels.set_values(variables, values[changed])
                 if len(self._submodels.violated_rows(rows)):
                     self._submodels.set_values(variables, step.base[changed])

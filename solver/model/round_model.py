@@ -288,7 +288,7 @@ class RoundModel:
         )
         if result.invalid:
             raise blamed(InternalError(f"invalid model: {model.validate()}"))
-        solution = self.solution(cpsat.values(solver)) if result.has_solution else None
+        solution = self.variable_index.solution(cpsat.values(solver)) if result.has_solution else None
         bound = None if result.bound is None else objective.first_bound(result.bound)
         return SearchResult(solution, bound, result.optimal, result.infeasible, result.interrupted)
 
@@ -296,10 +296,6 @@ class RoundModel:
     def variable_index(self) -> VariableIndex:
         """The variables by class and node."""
         return VariableIndex(self.context)
-
-    def solution(self, values: Ints) -> Solution:
-        """Read a solution from the values of all variables."""
-        return self.variable_index.solution(values)
 
     def new_solver(self, seconds: float) -> cp_model.CpSolver:
         """Create a solver with the project's CP-SAT settings and a time limit."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ...framework.planning.depth_first import DfsResult, Verdict, depth_first
 from ...framework.planning.order_space import OrderSpace, Position
 from ...framework.rules.composites import gang_of
 from ...framework.state.moves import Bind
 from ..plans.apply import deallocate
-from .depth_first import DfsResult, Verdict, depth_first
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Sequence

@@ -10,12 +10,12 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
+from ...framework.planning.depth_first import DfsResult, Verdict
 from ...framework.state.moves import Bind, Deallocate, bound_nodes
 from ...models.disjoint_sets import DisjointSets
 from ..model.solution import EMPTY, Component
 from .context import GangTracker, OrderContext
 from .deferring import apply_with_retries
-from .depth_first import DfsResult, Verdict
 from .dfs_order import DfsOrder
 from .greedy_order import GreedyOrder
 

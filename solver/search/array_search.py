@@ -317,9 +317,7 @@ class ArraySearch:
             moves = salvage(state.problem, attempt.moves, allocations)
             state.offer(*apply_and_fill(state.problem, moves, allocations, deadline=self._end))
             self._pin({move.pod for move in attempt.rejected})
-        elif local.pinned[
-            : local.model.n_pod_classes
-        ].any():  # let the filters place any pinned pods that fit
+        elif local.pinned[: local.model.n_pod_classes].any():  # the filters place the pinned pods that fit
             allocations = new_allocations(state.problem.state, attempt.end)
             state.offer(*apply_and_fill(state.problem, attempt.moves, allocations, deadline=self._end))
         self._decoded_at = monotonic()
@@ -353,7 +351,7 @@ class ArraySearch:
         if has_pinned_pods:
             self._pin(set())  # the pinned classes must take their nodes in the new plan
         elif not has_own_lead:
-            local.load(assignment_of(local.model, best), _no_time_to_search())
+            local.load(assignment_of(local.model, best), Deadline.after(0))  # without improving it
 
     def _pin(self, rejected: set[int]) -> None:
         """Pin the classes of some pods, their gangs and their nodes' victims; restart from the plan."""
@@ -375,12 +373,7 @@ class ArraySearch:
         pinned[evicted_classes[is_on_pinned_node]] = True
         _pin_gangs(model, pinned)  # again, for the gangs of those victims
         self._loaded = best
-        local.reset(plan, pinned, _no_time_to_search())
-
-
-def _no_time_to_search() -> Deadline:
-    """Return an expired deadline, with which local search takes over a plan without improving it."""
-    return Deadline.after(0)
+        local.reset(plan, pinned, Deadline.after(0))
 
 
 def _pin_gangs(model: ArrayModel, pinned: Bools) -> None:

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
-    from ...encoders.problem import PodClass, Problem
+    from ...encoders.problem import Problem
     from ...framework.dra.allocation import Allocation
     from ..options import SolveOptions
 
@@ -297,15 +297,12 @@ class DomainRelaxation:
             for g, domain in pairs
             for cls in classes_of(self.problem, all_groups[g])
         ]
-        classes = tuple(self._narrowed(k, cls, nodes) for k, (cls, nodes) in enumerate(members))
+        classes = tuple(
+            replace(cls, index=k, mask=cls.mask & nodes, limit=np.where(nodes, cls.limit, 0))
+            for k, (cls, nodes) in enumerate(members)
+        )
         levels = tuple(sorted({c.priority for c in classes}, reverse=True))
         return replace(self.problem, classes=classes, victims=(), victims_on={}, levels=levels)
-
-    def _narrowed(self, index: int, cls: PodClass, nodes: np.ndarray) -> PodClass:
-        """Return a class with a new index, restricted to some nodes."""
-        return replace(
-            cls, index=index, mask=np.asarray(cls.mask & nodes), limit=np.where(nodes, cls.limit, 0)
-        )
 
     def _search(self, model: cp_model.CpModel, deadline: Deadline) -> tuple[cpsat.Result, cp_model.CpSolver]:
         """Solve with restarts of doubling length."""

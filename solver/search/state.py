@@ -326,8 +326,7 @@ class SearchState:
 
     def record_improvement(self, improved: bool) -> None:
         """Note whether the current method has improved the best candidate."""
-        if improved:
-            self.turn.plans += 1
+        self.turn.plans += improved
 
     def validate(self, outcome: Outcome) -> None:
         """Raise an internal error unless an outcome passes its replay."""

@@ -199,12 +199,8 @@ class RoundSearch:
             self._check_bounds(is_last=True)
         except KeyboardInterrupt:
             state.interrupted = True
-        if (
-            local is None
-            and state.is_large
-            and any(state.gaps())
-            and (self._arrays.kernel_missing or is_compiling())
-        ):
+        lacks_kernel = local is None and (self._arrays.kernel_missing or is_compiling())
+        if lacks_kernel and state.is_large and any(state.gaps()):
             report([NOT_COMPILED])
         for name in custom_tiers(self.problem.cluster):
             if state.is_encoded(name) and not state.has_model and not state.is_proven(name):

@@ -28,9 +28,9 @@ from ....framework.rules.spread import SOFT, hard_constraints, spread_matches
 from ....models import tiers
 from ....models.kubernetes.node import HOSTNAME
 from ....models.kubernetes.pod import TopologySpreadConstraint
-from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.model.round_model import RoundModel
 from ...disruption.rebalance.spread_rows import add_final_spread_rows
+from ...packing.lexicographic import solve_lexicographic
 from ...packing.priced_model import NEW_NODES_TIER
 
 if TYPE_CHECKING:
@@ -44,9 +44,9 @@ if TYPE_CHECKING:
     from ....models.inputs.purchases import SharedLimit
     from ....models.kubernetes.pod import Pod
     from ....models.snapshot import Snapshot
-    from ....solver.backends.lexicographic import LexicographicResult
     from ....solver.deadline import Deadline
     from ...disruption.rebalance.round import MoveRound
+    from ...packing.lexicographic import LexicographicResult
     from .trial import Counts, ExpandedCluster, ProvisioningProblem
 
 PRICE = tiers.PRICE

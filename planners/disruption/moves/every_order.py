@@ -10,9 +10,9 @@ from collections import Counter
 from itertools import product
 from typing import TYPE_CHECKING, Final, cast
 
+from ....framework.planning.depth_first import DfsResult, depth_first
 from ....framework.planning.order_space import Position
 from ....framework.state.moves import Cordon, Move, Uncordon
-from ....solver.ordering.depth_first import DfsResult, depth_first
 from .sequence import Targets
 
 if TYPE_CHECKING:

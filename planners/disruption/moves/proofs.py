@@ -13,12 +13,12 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
+from ....framework.planning.depth_first import Verdict
 from ....framework.rules.eviction_budgets import budgets_charged_for, possible_gains
 from ....framework.rules.groups import group_of
 from ....framework.rules.spread import hard_constraints
 from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.results.drain import Obstacle
-from ....solver.ordering.depth_first import Verdict
 from .every_order import EveryOrder
 from .obstacles import closed_budgets, find_shortage, unmovable
 

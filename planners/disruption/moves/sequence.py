@@ -9,10 +9,10 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+from ....framework.planning.depth_first import DfsResult, Verdict, depth_first
 from ....framework.planning.moves.batches import BatchMover, remove_pod
 from ....framework.planning.order_space import OrderSpace, Position
 from ....framework.state.moves import Bind, Move
-from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
 from ....solver.plans.apply import apply_moves, fits
 
 if TYPE_CHECKING:

@@ -14,13 +14,13 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.moves import movable_by_class
+from ....framework.planning.depth_first import DfsResult, Verdict, depth_first
 from ....framework.planning.moves.moving import MoveCluster
 from ....framework.state.moves import Leave, Mark, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER, Deadline
 from ....solver.model.solution import Component
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.decoding import count_by_class
-from ....solver.ordering.depth_first import DfsResult, Verdict, depth_first
 from ....solver.plans.apply import apply_moves, new_allocations
 from ....solver.plans.outcome import Outcome
 from ..moves.replay import replay_changes

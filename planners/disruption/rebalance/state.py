@@ -16,11 +16,11 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.planning.depth_first import Verdict
 from ....framework.planning.measures.preferences import max_points, occupied_nodes
 from ....models import tiers
 from ....solver.deadline import Deadline
 from ....solver.failures import containing_errors
-from ....solver.ordering.depth_first import Verdict
 from ....solver.plans.objective import end_state
 from ....solver.search.state import Decoded
 from ...packing.planner_state import PlannerState

@@ -16,11 +16,11 @@ import numpy as np
 from ....encoders.moves import n_pending
 from ....encoders.terms import Goal, Terms
 from ....models import tiers
-from ....solver.backends.lexicographic import solve_lexicographic
 from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
+from ..lexicographic import solve_lexicographic
 from ..priced_model import NEW_NODES_TIER, NODES_IN_USE_TIER
 from .coverage import Coverage
 from .dimensions import capacity_dimensions, counting_dimensions

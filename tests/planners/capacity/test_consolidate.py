@@ -18,7 +18,7 @@ from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.capacity.consolidate.provisioned import Provisioning
 from kubestow.planners.capacity.provision.master import PurchaseMaster
 from kubestow.planners.capacity.provision.owned import owned_nodes
-from kubestow.solver.backends.lexicographic import LexicographicResult
+from kubestow.planners.packing.lexicographic import LexicographicResult
 
 ONE = pod("p").label(app="x").req(cpu="1").owned()
 SEEDS = (0, 7, 12, 14, 15, 17, 23, 27, 29, 42, 50, 58, 59, 60, 64, 66)

@@ -42,7 +42,7 @@ from kubestow.planners.capacity.provision.supply import Supply
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.capacity.provision.unsteered import UnsteeredSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
-from kubestow.solver.backends.lexicographic import LexicographicResult
+from kubestow.planners.packing.lexicographic import LexicographicResult
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.bound import Source

@@ -9,6 +9,7 @@ from support.builders.movable_pods import move_cluster_of, parse_steps
 from support.builders.storage import claim as volume_claim
 from support.builders.storage import volume
 
+from kubestow.framework.planning.depth_first import Verdict
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 from kubestow.models.lifecycle.budget_status import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
@@ -23,7 +24,6 @@ from kubestow.planners.disruption.moves.rounds import DrainSolver
 from kubestow.planners.disruption.moves.task import task_of
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.ordering.depth_first import Verdict
 from kubestow.solver.plans.replay import ReplayFailure
 
 SEARCH = SolveOptions(workers=1)

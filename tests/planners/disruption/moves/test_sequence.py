@@ -5,10 +5,10 @@ from support.builders.core import budget, node, pod
 from support.builders.movable_pods import move_cluster_of, targets
 from support.runners.moves import format_moves
 
+from kubestow.framework.planning.depth_first import Verdict
 from kubestow.framework.state.state import State
 from kubestow.planners.disruption.moves.replay import replay_changes
 from kubestow.planners.disruption.moves.sequence import sequence
-from kubestow.solver.ordering.depth_first import Verdict
 
 V = pod("v").label(app="web").owned().req(cpu="2").on("a")
 W = V.named("w")

@@ -16,7 +16,7 @@ from kubestow.planners.disruption.rebalance.local_search import MoveLocalSearch
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
-from kubestow.solver.backends.lexicographic import LexicographicResult
+from kubestow.planners.packing.lexicographic import LexicographicResult
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.scheduler import schedule

@@ -4,8 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
+from kubestow.framework.planning.depth_first import DfsResult, Verdict, depth_first
 from kubestow.solver.deadline import NEVER, Deadline
-from kubestow.solver.ordering.depth_first import DfsResult, Verdict, depth_first
 
 EDGES = {"a": "bd", "b": "ca", "c": "b", "d": "ce", "e": ""}
 

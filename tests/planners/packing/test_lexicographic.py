@@ -7,8 +7,8 @@ from ortools.sat.python import cp_model
 from support.assertions.plans import OPTIONS
 
 from kubestow.encoders.terms import Goal, Terms
+from kubestow.planners.packing.lexicographic import solve_lexicographic
 from kubestow.solver.backends import cpsat
-from kubestow.solver.backends.lexicographic import solve_lexicographic
 from kubestow.solver.deadline import Deadline
 
 

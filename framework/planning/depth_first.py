@@ -6,8 +6,6 @@ from dataclasses import dataclass
 from enum import Enum
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 
-from ..deadline import NEVER, Deadline
-
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
@@ -47,8 +45,16 @@ class SearchSpace(Protocol[S, Step_co]):
         """
 
 
+class Expiring(Protocol):
+    """A time limit, such as the solver's `Deadline`."""
+
+    @property
+    def expired(self) -> bool:
+        """Whether no time is left."""
+
+
 def depth_first(
-    space: SearchSpace[S, Step_co], start: S, limit: int, deadline: Deadline = NEVER
+    space: SearchSpace[S, Step_co], start: S, limit: int, deadline: Expiring | None = None
 ) -> DfsResult[Step_co]:
     """Find steps from the start to a goal, expanding at most `limit` states."""
     seen: set[Hashable] = set()
@@ -63,7 +69,7 @@ def depth_first(
         if space.is_goal(state):
             return DfsResult(Verdict.FOUND, tuple(step for steps in path for step in steps))
         if (key := space.key(state)) not in seen:
-            if len(seen) >= limit or deadline.expired:
+            if len(seen) >= limit or (deadline is not None and deadline.expired):
                 return DfsResult(Verdict.LIMIT_REACHED)
             seen.add(key)
             stack.append(space.successors(state))

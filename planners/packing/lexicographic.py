@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
-from . import cpsat
+from ...solver.backends import cpsat
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -13,8 +13,8 @@ if TYPE_CHECKING:
     from ortools.sat.python import cp_model
 
     from ...encoders.terms import Goal
-    from ..deadline import Deadline
-    from ..options import SolveOptions
+    from ...solver.deadline import Deadline
+    from ...solver.options import SolveOptions
 
 # Share of the time for a first, single-worker run, whose result is reproducible.
 _SINGLE_WORKER_SHARE: Final = 0.25
