@@ -16,3 +16,6 @@ def certify(cluster: Cluster, plan: Plan, deadline: Deadline) -> list[Certificat
     from .strategy import find_certificates
 
     return find_certificates(cluster, plan, deadline)
+
+
+vars(certify)["reads_only_tiers"] = True  # so the solver need not build the plan for it

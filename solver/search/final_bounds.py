@@ -7,10 +7,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.planning.measures.custom_tiers import custom_tiers
-from ...models.plan import MethodStats, Plan
+from ...models.plan import MethodStats, Plan, Stats
 from ..deadline import Deadline, OutOfTime, monotonic
 from ..failures import collecting_errors, containing_errors
 from ..plans.bound import Bound, tiers_of
+from ..plans.document import build_plan
 from ..work import is_metering
 from .array_search import bound_open_tiers
 
@@ -87,7 +88,9 @@ class FinalBounds(NamedTuple):
         yield
         if certifier and audit.has_time:
             bounds, valuation = incumbent.bounds(), incumbent.valuation
-            claims = Plan.model_construct(tiers=tiers_of(valuation, bounds))  # it reads nothing else
+            claims = Plan.model_construct(tiers=tiers_of(valuation, bounds))
+            if not getattr(certifier, "reads_only_tiers", False):
+                claims = build_plan(self.cluster, incumbent.best, valuation, bounds, "optimal", Stats())
             with audit.spending(1, enforced=False) as deadline:
                 for each in certifier(self.cluster, claims, deadline):
                     given = valuation.costs[: list(bounds).index(each.tier)]
