@@ -115,6 +115,6 @@ def test_no_admissible_plan_beats_the_integer_form(make, seed):
         for limits in limits_above(plans, tier, Random(seed)):
             cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
             with metering():
-                result = IntegerForm(program, limits).solve(cost + 2, solver(10))
-            assert result.complete
-            assert program.unavoidable_cost[tier + 1] <= result.bound <= cost, f"tier {tier}, given {limits}"
+                bound, _, complete = IntegerForm(program, limits).solve(cost + 2, solver(10))
+            assert complete
+            assert program.unavoidable_cost[tier + 1] <= bound <= cost, f"tier {tier}, given {limits}"

@@ -106,6 +106,7 @@ def test_no_conflict_is_derived_above_distinct_device_limit(name, limit, has_con
     assert problem.devices.ignores_identity == (not has_conflict)
     sequencer = Sequencer(problem)
     sequencer.context.fits = lambda *_: False  # every binding order fails
+    monkeypatch.setattr("kubestow.solver.ordering.deferring.fits", sequencer.context.fits)
     [pending_pod] = problem.cluster.pending
     on_first_node_without_victims = Assignment({pending_pod: 0}, frozenset())
     result = sequencer.order(on_first_node_without_victims, NEVER)
