@@ -106,9 +106,14 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
             return any(kind not in _BY_LABELS for kind in core_kinds)
         # The other steps concern other pods, claims, priorities, PDBs, quotas or the pod group. None of them
         # changes a node, or the subject's selectors and tolerations.
-        return any(kind not in _STATIC for kind in core_kinds)
+        return depends_on_other_pods(core)
 
     return list(filter(affects, steps))
+
+
+def depends_on_other_pods(core: Sequence[Reason]) -> bool:
+    """Whether moving pods may relax a core."""
+    return not core or any(reason.kind not in _STATIC and not _is_permanent(reason) for reason in core)
 
 
 def _adds_node_from_group(step: Step) -> bool:

@@ -51,6 +51,8 @@ class _InvalidName(ValueError):
 def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
     """Return the commands without duplicates; added nodes have no command and get a comment."""
     lines: dict[str, None] = {}
+    if sum(isinstance(change, DeletePod) and change.evict for change in change_set.changes) > 1:
+        lines["# if a PDB refuses an eviction, repeat it once the earlier replacements are ready"] = None
     for change in change_set.changes:
         try:
             lines.update(dict.fromkeys(_lines(snapshot, change)))

@@ -14,7 +14,6 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.planning.moves.batches import move_all
 from ....framework.planning.moves.moving import move_cluster_from
 from ....framework.planning.packing import first_node
-from ....framework.rules.groups import group_of
 from ....framework.state.state import State
 from ....models.inputs import step_costs
 from ....models.inputs.changes import DeletePod
@@ -39,7 +38,7 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step for each of the smallest movable pods that free enough capacity and fit elsewhere.
 
     Pods that help only together with other steps, such as a toleration for their node, come last.
-    The steps share one series, so at most one of them is taken.
+    The steps share one series, so at most one of them is taken. `fewest_moves` finds the other moves.
     """
     cluster, pods = inputs.subject.cluster, pods_with_profile(inputs)
     if not pods or inputs.costs.of(step_costs.MOVE) is None:
@@ -54,18 +53,23 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
         for blocking in (alone, combined, elsewhere)
     )
     for level, v in enumerate(islice(candidates, _MAX_STEPS), start=1):
-        info = cluster.pods[v]
-        yield Step(
-            kind=step_costs.MOVE,
-            object=f"Pod {info.key}",
-            text=f"move it from {cluster.node_names[info.initial_node]} to another node",
-            series=step_costs.MOVE,
-            level=level,
-            change=DeletePod(f"pod/{info.key}", evict=True),
-            may_harm=True,
-            may_harm_subject=True,
-            moved_pod=info.key,
-        )
+        yield move_step(cluster, v, level)
+
+
+def move_step(cluster: Cluster, v: int, level: int = 1) -> Step:
+    """Return the step that moves pod v."""
+    info = cluster.pods[v]
+    return Step(
+        kind=step_costs.MOVE,
+        object=f"Pod {info.key}",
+        text=f"move it from {cluster.node_names[info.initial_node]} to another node",
+        series=step_costs.MOVE,
+        level=level,
+        change=DeletePod(f"pod/{info.key}", evict=True),
+        may_harm=True,
+        may_harm_subject=True,
+        moved_pod=info.key,
+    )
 
 
 def _blocking_pods(
@@ -99,12 +103,12 @@ def _blocking_pods(
 
 
 def _has_capacity_elsewhere(cluster: Cluster, state: State, v: int) -> bool:
-    """Whether pod v is in no group, and another node that matches its nodeSelector has capacity for it."""
+    """Whether another node that matches pod v's nodeSelector has capacity for it."""
     info = cluster.pods[v]
     request, selector = np.array(info.request)[:, None], info.pod.spec.node_selector.items()
     has_capacity = ((request == 0) | (cluster.allocatable - state.requested >= request)).all(axis=0)
     others = (cluster.nodes[n] for n in np.flatnonzero(has_capacity).tolist() if n != info.initial_node)
-    return group_of(cluster, v) is None and any(selector <= node.metadata.labels.items() for node in others)
+    return any(selector <= node.metadata.labels.items() for node in others)
 
 
 def _evictable(cluster: Cluster, pods: list[int]) -> Iterator[int]:
@@ -114,10 +118,10 @@ def _evictable(cluster: Cluster, pods: list[int]) -> Iterator[int]:
     keys = {cluster.pods[v].key for v in pods}
     move_cluster = move_cluster_from(cluster, MoveOptions(), lambda pod, node: pod in keys)
     rules, state = move_cluster.rules, State.initial(move_cluster.cluster)
-    sharers = {v for members in rules.volume_sharers for v in members}
+    coupled = {v for members in (*rules.volume_sharers, *rules.evicted_together) for v in members}
     without_node = []
     for v in pods:
-        if v in rules.replacement_by_pod and v not in sharers and rules.allowances.may_evict(state, v):
+        if v in rules.replacement_by_pod and v not in coupled and rules.allowances.may_evict(state, v):
             _, steps = move_all(rules, state.copy(), [v], move_cluster.nodes_except(()), first_node)
             if steps:
                 yield v

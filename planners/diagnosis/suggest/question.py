@@ -37,6 +37,7 @@ from .blocking import core_of, steps_affecting
 from .change_sets import changed_fields
 from .cluster_steps import cluster_steps
 from .extensions import IncrementalTrials, candidates
+from .fewest_moves import FewestMoves
 from .group_steps import group_steps, priority_steps
 from .kubectl import kubectl_lines
 from .move_steps import move_steps
@@ -267,7 +268,8 @@ class SuggestQuestion:
                 useful, self.options.alternatives
             )
         if not results.helpful_trials:
-            StepSetSearch(inputs, menu, trials, seed, results, report).run(self.options.alternatives)
+            moves = FewestMoves(trials, self.before.plan, self.solve_options, results.core)
+            StepSetSearch(inputs, menu, trials, seed, results, report).run(self.options.alternatives, moves)
 
     def answer(self, placed: Container[str] = ()) -> Suggestions:
         """Return the results so far, given the pods that are placed without any change."""
@@ -306,7 +308,7 @@ class SuggestQuestion:
         changes = replace(trial.changes, name=name, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         return Suggestion(
-            cost=sum(step.cost for step in trial.steps),
+            cost=trial.cost,
             cheapest=cheapest,
             proven=trial.proven and self.before.plan.status == "OPTIMAL",
             steps=tuple(

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
 from typing import TYPE_CHECKING
 
 from .blocking import steps_affecting
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from ....instances.gangs.quota_edits import Increase
     from ..why.reasons import Reason
     from .extensions import IncrementalTrials
+    from .fewest_moves import FewestMoves
     from .step import Menu, Step, StepInputs
     from .trial import StepTrial, TrialRunner
 
@@ -97,7 +99,7 @@ class StepSetSearch:
         if (needed := steps_affecting(results.core, menu.steps)) is not None:
             self._master.require_one(needed)
 
-    def run(self, alternatives: int) -> None:
+    def run(self, alternatives: int, moves: FewestMoves) -> None:
         """Find up to `alternatives` sets that help.
 
         Compared with each earlier one, a new set must spend less on some kind of step.
@@ -106,7 +108,11 @@ class StepSetSearch:
         while len(results.helpful_trials) < alternatives:
             steps = self._master.cheapest()
             if steps is None:
-                results.complete = self._all_cuts_proven
+                if moving := moves.cheaper_than(inf):
+                    self._record(moving, moves)
+                # Without a suggestion, the answer is only about the menu.
+                may_lack_moves = bool(results.helpful_trials) and moves.min_cost < inf
+                results.complete = self._all_cuts_proven and not may_lack_moves
                 break
             if self._runner.seconds_left() <= 0:
                 break
@@ -114,16 +120,23 @@ class StepSetSearch:
             self._on_progress(results.n_tried)
             trial = self._runner.run(steps)
             if trial.outcome is TrialOutcome.HELPS:
-                results.helpful_trials.append(self._with_minimal_amounts(trial))
-                results.is_proven_cheapest.append(self._all_cuts_proven)
+                # If cheaper moves come first, the master proposes this set again.
+                self._record(moves.cheaper_than(trial.cost) or trial, moves)
                 if not steps:  # no change is needed, and nothing is cheaper
                     results.complete = True
                     break
-                self._master.require_cheaper_than(steps)
             else:
                 if trial.outcome is TrialOutcome.OPEN:  # undecided, but excluded so that the search goes on
                     self._all_cuts_proven = False
                 self._master.rule_out(levels_of(self._strengthen_cut(trial)), trial.fixed_series)
+
+    def _record(self, trial: StepTrial, moves: FewestMoves) -> None:
+        """Add a helpful trial to the results, and rule out the sets that are no alternative to it."""
+        self._all_cuts_proven &= trial.cost <= moves.min_cost
+        self._results.helpful_trials.append(self._with_minimal_amounts(trial))
+        self._results.is_proven_cheapest.append(self._all_cuts_proven)
+        self._master.require_cheaper_than(trial.steps)
+        moves.record(trial)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
         """Try the given sets in order, without proving that any is the cheapest.

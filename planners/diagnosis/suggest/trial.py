@@ -107,6 +107,11 @@ class StepTrial:
     proven: bool = True
     feasibility: Feasibility = Feasibility.FEASIBLE
 
+    @property
+    def cost(self) -> int:
+        """The cost of all steps."""
+        return sum(step.cost for step in self.steps)
+
 
 class TrialRunner:
     """Runs the trials of sets of steps on one round.
