@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from ...solver.deadline import Deadline
     from ...solver.plans.objective import TierValue
     from .provision.master import PurchaseMaster
+    from .provision.order import PurchaseLimits
     from .provision.trial import Counts, ProvisioningProblem
 
 # The model's size is measured in pairs of a pod class and a node.
@@ -56,6 +57,7 @@ class BuyingState(PlannerState):
     Attributes
     ----------
     provisioning : ProvisioningProblem
+    limits : PurchaseLimits
     trial_seconds : float
         The time that the round after one purchase takes, without any search.
     announce_step : callable
@@ -65,6 +67,7 @@ class BuyingState(PlannerState):
     """
 
     provisioning: ProvisioningProblem
+    limits: PurchaseLimits
     trial_seconds: float
     announce_step: Callable[[str], None]
     solved_purchases: list[Counts] = field(default_factory=list)

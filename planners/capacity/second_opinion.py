@@ -9,6 +9,7 @@ from ...solver.deadline import Deadline, OutOfTime
 from ...solver.failures import containing_errors
 from ...solver.plans.bound import Source
 from ...solver.search.scheduler import schedule
+from ..interruption import Interruption
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -24,13 +25,15 @@ _MAX_SECONDS: Final = 0.3
 
 def schedule_and_challenge(state: BuyingState, methods: Sequence[Method]) -> None:
     """Run the methods, get a second opinion, and run them again if it has refuted a bound."""
-    schedule(state, methods, state.options.workers)
-    withdrawn = state.incumbent.withdrawn
-    if not (state.interrupted or state.deadline.expired):
-        with containing_errors(), suppress(OutOfTime):
-            _challenge(state)
-    if state.incumbent.withdrawn != withdrawn:
+    with Interruption() as interruption:
         schedule(state, methods, state.options.workers)
+        withdrawn = state.incumbent.withdrawn
+        if not (state.interrupted or state.deadline.expired):
+            with containing_errors(), suppress(OutOfTime):
+                _challenge(state)
+        if state.incumbent.withdrawn != withdrawn:
+            schedule(state, methods, state.options.workers)
+    state.interrupted |= interruption.occurred
 
 
 def _challenge(state: BuyingState) -> None:

@@ -18,12 +18,12 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
-from ....models.errors import is_interrupt
 from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
 from ...disruption.rebalance.relaxation import MoveRelaxation
+from ...packing.aggregate.relaxation import AggregateMethod
 from ..joint_search import JointModel
 from ..provision.estimate import Estimator
 from ..provision.order import PurchaseLimits
@@ -90,6 +90,7 @@ def search(
         progress=None,
         start=monotonic(),
         provisioning=provisioning,
+        limits=limits,
         trial_seconds=trial_seconds,
         announce_step=begin,
         request=request,
@@ -97,14 +98,8 @@ def search(
         listener=listener,
         plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
     )
-    try:
-        schedule_and_challenge(
-            state, methods(state, list(dict.fromkeys([autoscaler_purchase, baseline.purchase_round.counts])))
-        )
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        state.interrupted = True
+    purchases = list(dict.fromkeys([autoscaler_purchase, baseline.purchase_round.counts]))
+    schedule_and_challenge(state, methods(state, purchases))
     return state, baseline
 
 
@@ -117,18 +112,14 @@ def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
     return [AggregateBounds(state, purchases), *planning, joint_model]
 
 
-class AggregateBounds(Method):
+class AggregateBounds(AggregateMethod):
     """The aggregate relaxation. Its first turn adds its purchase, rounded down and up, to `purchases`."""
 
-    name = "aggregate relaxation"
     state: ConsolidationState
 
     def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
         self._purchases = purchases
-        # `state.costs[:tier]` at each turn so far. The length identifies the tier that the turn bounded.
-        self._bounded: set[tuple[int, ...]] = set()
-        self._limits = PurchaseLimits(state.request.provisioning.catalogue, budget=None)
 
     @cached_property
     def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
@@ -159,7 +150,7 @@ class AggregateBounds(Method):
 
         The last tier, the number of new nodes, only breaks ties, and is left to the master problem.
         """
-        return self.state.names[tier] != self.state.names[-1] and self.state.costs[:tier] not in self._bounded
+        return self.state.names[tier] != self.state.names[-1] and super().applies(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has had no turn, or all tiers above are closed."""
@@ -173,16 +164,12 @@ class AggregateBounds(Method):
         if is_first_turn:
             self._bound_placements()  # first, because tighter bounds can make the relaxation smaller
         relaxation, _ = self._relaxation
-        name = state.names[tier]
         seconds = max(_RELAXATION_SHARE * state.deadline.remaining, 1.0)
         if is_first_turn:
             proposals = self._propose(Deadline.after(seconds))
             # They are tried after the autoscaler's purchase, which comes first.
             self._purchases[1:1] = [counts for counts in proposals if counts not in self._purchases]
-        self._bounded.add(state.costs[:tier])
-        bound = relaxation.solve(name, state.values_above(tier), state.options, Deadline.after(seconds)).bound
-        if bound is not None:
-            state.add_bound(name, bound, state.values_above(tier), Source.AGGREGATE_RELAXATION)
+        self._bound_tier(relaxation, tier, Deadline.after(seconds))
         return False
 
     def _propose(self, deadline: Deadline) -> list[Counts]:
@@ -190,7 +177,7 @@ class AggregateBounds(Method):
 
         The nodes of a group are spread evenly over its offers of equal price, which are its zones.
         """
-        state, limits = self.state, self._limits
+        state, limits = self.state, self.state.limits
         relaxation, nodes = self._relaxation
         levels = map(tiers.scheduled, state.request.provisioning.levels)
         used = relaxation.suggested_use(deadline, [(name, state.bound(name, ())) for name in levels])

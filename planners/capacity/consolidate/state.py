@@ -23,7 +23,6 @@ from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import BuyingState
 from ..provision.daemon_nodes import nodes_for_daemons
 from ..provision.master import PurchaseMaster
-from ..provision.order import PurchaseLimits
 from .round import PurchaseRound
 
 if TYPE_CHECKING:
@@ -102,14 +101,10 @@ class ConsolidationState(BuyingState):
         return self.best.purchase_round.counts
 
     @cached_property
-    def _limits(self) -> PurchaseLimits:
-        return PurchaseLimits(self.request.provisioning.catalogue, budget=None)
-
-    @cached_property
     def problem_with_sample_nodes(self) -> tuple[Problem, list[list[int]]]:
         """The problem with at least one optional new node of each offer, and those nodes by offer."""
-        provisioning = self.request.provisioning
-        counts = tuple(max(count, 1) for count in self._limits.minimum)
+        provisioning = self.provisioning
+        counts = tuple(max(count, 1) for count in self.limits.minimum)
         expanded = provisioning.expand_with_fitting_daemons(counts)
         # The new nodes are not prepaid: each costs its price only if it is used.
         round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, prepaid=False)
@@ -139,12 +134,12 @@ class ConsolidationState(BuyingState):
         pods = len(request.provisioning.pending) + len(
             self.best.purchase_round.move_round.mobility.replacement_by_pod
         )
-        useful = (max(pods, request.min_group_size[offer.group]) for offer in self._limits.catalogue.offers)
-        return self._limits.capped(useful, self._max_price)
+        useful = (max(pods, request.min_group_size[offer.group]) for offer in self.limits.catalogue.offers)
+        return self.limits.capped(useful, self._max_price)
 
     def max_useful_nodes(self) -> Counts | None:
         """Return the most nodes of each offer that a plan as good as the best can use."""
-        return self._limits.max_nodes(self.max_hosting_nodes(), self._nodes_for_daemons, self._max_price)
+        return self.limits.max_nodes(self.max_hosting_nodes(), self._nodes_for_daemons, self._max_price)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Estimate the pairs of a class and a node in the master problem."""
@@ -154,7 +149,7 @@ class ConsolidationState(BuyingState):
     def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
         round_on = partial(self.request.round_on, listener=self.listener, prepaid=False)
-        return PurchaseMaster(self.request.provisioning, max_nodes, None, round_on)
+        return PurchaseMaster(self.provisioning, max_nodes, None, round_on)
 
     def solve_purchase(
         self, counts: Counts, seconds: float, targets: Mapping[str, str] | None = None

@@ -24,18 +24,18 @@ from typing import TYPE_CHECKING, Final
 from ....solver.deadline import Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
-from ....solver.plans.bound import Source
 from ....solver.search.scheduler import Method
+from ...packing.aggregate.relaxation import AggregateMethod
 from ...packing.priced_model import NEW_NODES_TIER
 from ...packing.priced_search import PricedSearch
 from .master import PRICE
 from .relaxation import PurchaseRelaxation
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
+    from collections.abc import Hashable
 
     from ....solver.arrays.model import Assignment
-    from ...packing.aggregate.relaxation import Optimum
+    from ....solver.plans.bound import Source
     from ...packing.priced_model import PricedModel
     from .state import PurchaseState
     from .supply import Packing
@@ -70,16 +70,15 @@ class _PurchaseMethod(Method):
         return not any(self.state.gaps()[:tier])
 
 
-class AggregateBounds(_PurchaseMethod):
+class AggregateBounds(_PurchaseMethod, AggregateMethod):
     """Bounds the tiers with the aggregate relaxation, whose solutions also give purchases to `starts`.
 
     A price bound holds only for plans that place some number of pods, so a turn does one of two jobs:
 
     - `_bound_all_tiers` bounds the placed pods, and the price and the nodes of placing that many.
-    - `_bound_price_of_best` bounds the price of placing as many pods as the best plan, if that is fewer.
+    - `_bound_tier` bounds the price of placing as many pods as the best plan, if that is fewer.
     """
 
-    name = "aggregate relaxation"
     time_weight = 0.5
 
     def __init__(self, state: PurchaseState, starts: list[Packing]) -> None:
@@ -88,20 +87,15 @@ class AggregateBounds(_PurchaseMethod):
         self._has_run = False
         # Of `PRICE` and `NEW_NODES_TIER`, those that `_bound_all_tiers` has solved to optimality.
         self._solved_tiers: set[str] = set()
-        # The costs of the levels at each call of `_bound_price_of_best`.
-        self._bounded_placements: set[tuple[int, ...]] = set()
 
     @cached_property
     def _relaxation(self) -> PurchaseRelaxation:
         return PurchaseRelaxation(self.state.supply, self.state.max_hosting_nodes)
 
     def _best_needs_price_bound(self, tier: int) -> bool:
-        """Whether `_bound_price_of_best` has work to do on a tier."""
+        """Whether `_bound_tier` has work to do on a tier."""
         state = self.state
-        if state.names[tier] != PRICE or state.places_max_pods:
-            return False
-        level_costs = state.costs[:tier]
-        return level_costs not in self._bounded_placements
+        return state.names[tier] == PRICE and not state.places_max_pods and super().applies(tier)
 
     def applies(self, tier: int) -> bool:
         """Whether one of the two jobs has work to do."""
@@ -125,16 +119,11 @@ class AggregateBounds(_PurchaseMethod):
         _ = self._relaxation  # build it now, so that this does not count against the turn
         deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
         if self._has_run and self._best_needs_price_bound(tier):
-            self._bound_price_of_best(tier, deadline)
+            self._bound_tier(self._relaxation, tier, deadline)
         else:
             self._bound_all_tiers(tier, deadline)
         self._has_run = True
         return True
-
-    def _bound_price_of_best(self, price_tier: int, deadline: Deadline) -> None:
-        """Bound the price of placing as many pods as the best plan does."""
-        self._bounded_placements.add(self.state.costs[:price_tier])
-        self._solve(PRICE, self.state.values_above(price_tier), deadline)
 
     def _bound_all_tiers(self, tier: int, deadline: Deadline) -> None:
         """Bound the price of placing the most pods, and the nodes at that price.
@@ -143,10 +132,10 @@ class AggregateBounds(_PurchaseMethod):
         """
         state = self.state
         placed = [(name, state.trivial_bound(name)) for name in state.supply.level_tiers]  # all pods
-        cheapest = self._solve(PRICE, placed, deadline)
+        cheapest = self._solve(self._relaxation, PRICE, placed, deadline)
         if cheapest.copies_in_use is None:  # no solution: not all pods fit, or the time ran out
             placed = self._bound_placements(deadline)
-            cheapest = self._solve(PRICE, placed, deadline)
+            cheapest = self._solve(self._relaxation, PRICE, placed, deadline)
         copies_in_use = cheapest.copies_in_use  # the purchase, as the number of copies of each node
 
         # An *exact* solve ran to its end. It has a bound unless the relaxation is infeasible.
@@ -155,7 +144,9 @@ class AggregateBounds(_PurchaseMethod):
             self._solved_tiers |= {PRICE, NEW_NODES_TIER}
         elif cheapest.is_exact and min_price is not None:  # optimal, so go on to the number of nodes
             share = 1.0 if state.names[tier] == NEW_NODES_TIER else _NODES_SHARE
-            fewest = self._solve(NEW_NODES_TIER, [*placed, (PRICE, min_price)], deadline.fraction(share))
+            fewest = self._solve(
+                self._relaxation, NEW_NODES_TIER, [*placed, (PRICE, min_price)], deadline.fraction(share)
+            )
             self._solved_tiers.add(PRICE)
             if fewest.is_exact:
                 self._solved_tiers.add(NEW_NODES_TIER)
@@ -177,17 +168,10 @@ class AggregateBounds(_PurchaseMethod):
             costs_above = [-placed for _, placed in bounds]
             bound = state.bound(name, costs_above)
             if any(state.gaps()[: tier + 1]):  # otherwise the best plan attains this bound, so it is tight
-                optimum = self._solve(name, bounds, deadline.fraction(_LEVEL_SHARE))
+                optimum = self._solve(self._relaxation, name, bounds, deadline.fraction(_LEVEL_SHARE))
                 bound = bound if optimum.bound is None else min(bound, optimum.bound)
             bounds.append((name, bound))
         return bounds
-
-    def _solve(self, name: str, above: Sequence[tuple[str, int]], deadline: Deadline) -> Optimum:
-        """Optimise a tier of the relaxation, given values of the tiers above, and record its bound."""
-        optimum = self._relaxation.solve(name, above, self.state.options, deadline)
-        if optimum.bound is not None:
-            self.state.add_bound(name, optimum.bound, above, Source.AGGREGATE_RELAXATION)
-        return optimum
 
 
 class PurchaseLocalSearch(_PurchaseMethod):

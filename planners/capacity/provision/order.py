@@ -134,9 +134,9 @@ class PurchaseLimits:
         """The limits of each group, by name."""
         return {group.name: group for group in self.catalogue.limits}
 
-    def with_one_node(self, offers: Iterable[int], counts: Counts) -> Counts:
-        """Add one node of the least bought of `offers`; return `counts` itself if the limits allow none."""
-        for k in sorted(offers, key=counts.__getitem__):
+    def with_one_node(self, offers: Iterable[int], counts: Counts, *, evenly: bool = True) -> Counts:
+        """Add a node of the least bought of `offers` if `evenly`, else of the first, as the limits allow."""
+        for k in sorted(offers, key=counts.__getitem__) if evenly else offers:
             larger = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
             if self.permit(larger):
                 return larger

@@ -97,18 +97,7 @@ class PurchaseRelaxation(AggregateRelaxation):
             is_colocated = node_type.pod_limits[colocated_classes].any()
             already_counted = sum(limits.minimum[k] for k in node_type.offers)
             for _ in range(copies_in_use.get(node_type.node, 0) - already_counted):
-                if is_colocated:
-                    counts = self._with_node_of_first_offer(node_type.offers, counts)
-                else:
-                    counts = limits.with_one_node(node_type.offers, counts)  # of the least bought offer
-        return counts
-
-    def _with_node_of_first_offer(self, offers: list[int], counts: Counts) -> Counts:
-        """Add a node of the first offer that the limits allow; return `counts` if they allow none."""
-        for offer in offers:
-            larger = self._supply.limits.with_one_node([offer], counts)
-            if larger != counts:
-                return larger
+                counts = limits.with_one_node(node_type.offers, counts, evenly=not is_colocated)
         return counts
 
 

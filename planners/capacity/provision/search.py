@@ -17,12 +17,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
-from ....models.errors import is_interrupt
 from ....solver.deadline import Deadline, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.plans.bound import Bound, Source
 from ....solver.search.params import DEFAULT
+from ...interruption import Interruption
 from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import JointModel
 from ..second_opinion import schedule_and_challenge
@@ -135,11 +135,12 @@ def search(
         supply=supply,
         best=min(autoscaler_purchases.values(), key=lambda evaluation: evaluation.objective),
         provisioning=provisioning,
+        limits=limits,
         trial_seconds=trial_seconds,
         announce_step=begin,
     )
     unsteered = None
-    try:
+    with Interruption() as interruption:
         _improve(state, autoscaler_packing)
         if state.best.greedy_placed < state.best.placed_by_level and not (steered or state.interrupted):
             begin("a purchase for kube-scheduler")
@@ -149,10 +150,7 @@ def search(
             unsteered = UnsteeredSearch(
                 supply, state.covering, state.best, unsteered_deadline, trial_seconds
             ).run()
-    except BaseException as error:
-        if not is_interrupt(error):
-            raise
-        state.interrupted = True
+    state.interrupted |= interruption.occurred
     if unsteered is not None and unsteered.objective <= state.best.objective:
         # It is as good as the best purchase, so it replaces that one. `unsteered` has only kube-scheduler's
         # plan. The stored evaluation has the best plan found for the same purchase, which may be better.
@@ -229,10 +227,7 @@ def _was_slow(start: float, deadline: Deadline) -> bool:
 def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
     """Run the methods. Then, even after the deadline, buy nodes for pending pods that some offer accepts."""
     starts = [autoscaler_packing]
-    try:
-        schedule_and_challenge(state, methods(state, starts))
-    except KeyboardInterrupt:
-        state.interrupted = True
+    schedule_and_challenge(state, methods(state, starts))
     # `AggregateBounds` pushes onto `starts`, and `PurchaseLocalSearch` pops each packing that it tries. The
     # autoscaler's is at the bottom of the stack, so it is untried if any is left.
     is_autoscaler_packing_untried = bool(starts)

@@ -80,7 +80,7 @@ class PurchaseState(BuyingState):
         self._wait_in_trials = _EVALUATION_INTERVAL
         self._thread = get_ident()
         self._affordable_counts: dict[tuple[Counts, int], Counts] = {}
-        self.covering = Covering(self.supply.sample, self.supply.limits)
+        self.covering = Covering(self.supply.sample, self.limits)
         self.local_search: PurchaseSearch | None = None
         if has_array_model(self.problem):
             self.local_search = PurchaseSearch(
@@ -89,7 +89,7 @@ class PurchaseState(BuyingState):
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
-        return ObjectiveVector(self.supply.provisioning.tier_values(self.best), {}, within_limits=True)
+        return ObjectiveVector(self.provisioning.tier_values(self.best), {}, within_limits=True)
 
     def packing(self) -> Packing:
         """Return the best plan or candidate."""
@@ -103,25 +103,25 @@ class PurchaseState(BuyingState):
     @cached_property
     def max_hosting_nodes(self) -> Counts:
         """The most nodes of each offer that can each host a pod, or make up their group's minimum."""
-        sample, limits = self.supply.sample, self.supply.limits
+        sample, limits = self.supply.sample, self.limits
         accepted = sample.sizes @ (sample.pod_limits(sample.nodes) > 0)
         minimums = (limits.groups[offer.group].minimum for offer in limits.catalogue.offers)
         return limits.capped(map(max, accepted.tolist(), minimums))
 
     @cached_property
     def _nodes_for_daemons(self) -> list[int | None]:
-        minimum_nodes = sum(self.supply.limits.minimum)
+        minimum_nodes = sum(self.limits.minimum)
         return nodes_for_daemons(self.problem, self.supply.sample.nodes.tolist(), minimum_nodes)
 
     def max_nodes_within_price(self, price: int | None) -> Counts | None:
         """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
-        return self.supply.limits.max_nodes(self.max_hosting_nodes, self._nodes_for_daemons, price)
+        return self.limits.max_nodes(self.max_hosting_nodes, self._nodes_for_daemons, price)
 
     def max_useful_nodes(self) -> Counts | None:
         """Return the useful nodes, limited by the best price once no more pods can be placed."""
         is_placement_proven = all(map(self.is_proven, self.supply.level_tiers))
         counts = self.max_nodes_within_price(self.best.price if is_placement_proven else None)
-        places_all = self.best.placed_by_level == self.supply.provisioning.max_placed
+        places_all = self.best.placed_by_level == self.provisioning.max_placed
         if counts is None or not (is_placement_proven and places_all):
             return counts
         key = counts, self.best.price
@@ -145,7 +145,7 @@ class PurchaseState(BuyingState):
 
     def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
-        return PurchaseMaster(self.supply.provisioning, max_nodes, self.supply.limits.budget)
+        return PurchaseMaster(self.provisioning, max_nodes, self.limits.budget)
 
     # -- plans --
 
@@ -156,7 +156,7 @@ class PurchaseState(BuyingState):
 
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
         """Try a purchase; return whether its round was solved to optimality."""
-        price = self.supply.provisioning.catalogue.price(counts)
+        price = self.provisioning.catalogue.price(counts)
         if self.places_max_pods and price > self.best.price:
             return False  # it cannot be better, so its round is not solved at all
         return self.try_purchase(counts, seconds=seconds).proven
@@ -180,7 +180,7 @@ class PurchaseState(BuyingState):
         search, in addition to `trial_seconds`.
         """
         with uninterrupted():  # the search's deadline must not abort it; Ctrl-C still does
-            evaluation = self.supply.provisioning.evaluate(
+            evaluation = self.provisioning.evaluate(
                 counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
             )
         self.keep_unless_worse(evaluation)

@@ -1,6 +1,9 @@
 """Search for a valid order of moves (docs/model.md, "Moves"), for drains, rebalancing and consolidation.
 
 `Targets` states the rules of moves for the exhaustive search. `every_order` adds a drain's cordons.
+
+A drain's greedy pass is the batch mover. The solver's `GreedyPass` needs the classes of a `Problem`, in which
+no pod moves twice, no eviction restarts other pods, and no cordon changes.
 """
 
 from __future__ import annotations

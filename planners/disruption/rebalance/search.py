@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Final
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.tiers import PREFERENCES
 from ....solver.deadline import Deadline, monotonic
-from ....solver.plans.bound import Source
 from ....solver.search.audit import Audit
 from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from ....solver.search.params import DEFAULT, SearchParams
-from ....solver.search.scheduler import Method, schedule
+from ....solver.search.scheduler import schedule
+from ...packing.aggregate.relaxation import AggregateMethod
 from .local_method import LocalMoves
 from .priced_moves import PricedMoves
 from .skew_repair import SkewRepair
@@ -36,23 +36,10 @@ _RELAXATION_SECONDS: Final = 5.0
 _RELAXATION_SHARE: Final = 0.2
 
 
-class AggregateBounds(Method):
-    """Bounds the tiers with the aggregate relaxation, a small integer program over total capacities.
+class AggregateBounds(AggregateMethod):
+    """Bounds the tiers with the aggregate relaxation, a small integer program over total capacities."""
 
-    A tier is bounded again whenever the values of the tiers above it change.
-    """
-
-    name = "aggregate relaxation"
     state: MoveState
-
-    def __init__(self, state: MoveState) -> None:
-        super().__init__(state)
-        # `costs[:tier]` at each bound so far. The length identifies the tier that was bounded.
-        self._bounded: set[tuple[int, ...]] = set()
-
-    def applies(self, tier: int) -> bool:
-        """Whether the tier has yet to be bounded."""
-        return self.state.costs[:tier] not in self._bounded
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the round is large. In a small one, CP-SAT goes first."""
@@ -60,23 +47,13 @@ class AggregateBounds(Method):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound all tiers; return False, since more time would gain nothing."""
-        self.bound_tiers()
-        return False
-
-    def bound_tiers(self) -> None:
-        """Bound each tier, given the incumbent's values of the tiers above."""
         state = self.state
-        costs = state.refresh_costs()
-        for tier, name in enumerate(state.names):
-            if costs[:tier] not in self._bounded:
-                self._bounded.add(costs[:tier])
-                seconds = min(max(_RELAXATION_SHARE * state.deadline.remaining, 1.0), _RELAXATION_SECONDS)
-                optimum = state.relaxation.solve(
-                    name, state.values_above(tier), state.options, Deadline.after(seconds)
-                )
-                if (bound := optimum.bound) is not None:
-                    state.add_bound(name, bound, state.values_above(tier), Source.AGGREGATE_RELAXATION)
-                    state.report_best(name)
+        state.refresh_costs()
+        for each in filter(self.applies, range(len(state.names))):
+            seconds = min(max(_RELAXATION_SHARE * state.deadline.remaining, 1.0), _RELAXATION_SECONDS)
+            if self._bound_tier(state.relaxation, each, Deadline.after(seconds)).bound is not None:
+                state.report_best(state.names[each])
+        return False
 
 
 class MoveSearch:

@@ -20,6 +20,8 @@ from ....solver.backends.lp import solve_rows
 from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import linearise
 from ....solver.bounds.safe_bounds import safe_bound
+from ....solver.plans.bound import Source
+from ....solver.search.scheduler import Method
 from ..lexicographic import solve_lexicographic
 from ..priced_model import NEW_NODES_TIER, NODES_IN_USE_TIER
 from .coverage import Coverage
@@ -28,7 +30,7 @@ from .pools import add_pool_rows
 from .variables import Variables
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Mapping, Sequence
 
     from ortools.sat.python import cp_model
 
@@ -37,6 +39,7 @@ if TYPE_CHECKING:
     from ....solver.bounds.safe_bounds import Floats
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
+    from ....solver.search.state import SearchState
     from ..priced_model import OptionalNodes
 
     TierValues = Iterable[tuple[str, int]]
@@ -184,6 +187,35 @@ class AggregateRelaxation:
         cost = np.zeros(size, dtype=np.int64)
         cost[[variable.index for variable in terms.variables]] = terms.coefficients
         return cost
+
+
+class AggregateMethod(Method):
+    """The base of the search methods that bound each tier once for the same values of the tiers above."""
+
+    name = "aggregate relaxation"
+
+    def __init__(self, state: SearchState) -> None:
+        super().__init__(state)
+        # `state.costs[:tier]` at each bound so far. The length identifies the tier.
+        self._bounded: set[tuple[int, ...]] = set()
+
+    def applies(self, tier: int) -> bool:
+        """Whether the tier has yet to be bounded."""
+        return self.state.costs[:tier] not in self._bounded
+
+    def _bound_tier(self, relaxation: AggregateRelaxation, tier: int, deadline: Deadline) -> Optimum:
+        """Bound a tier, given the best plan's values above it."""
+        self._bounded.add(self.state.costs[:tier])
+        return self._solve(relaxation, self.state.names[tier], self.state.values_above(tier), deadline)
+
+    def _solve(
+        self, relaxation: AggregateRelaxation, name: str, above: Sequence[tuple[str, int]], deadline: Deadline
+    ) -> Optimum:
+        """Optimise a tier, given any values above it, and record its bound."""
+        optimum = relaxation.solve(name, above, self.state.options, deadline)
+        if optimum.bound is not None:
+            self.state.add_bound(name, optimum.bound, above, Source.AGGREGATE_RELAXATION)
+        return optimum
 
 
 def _max_placed(problem: Problem, index: int, offers: Mapping[int, int] | None) -> int:
