@@ -143,6 +143,7 @@ MOVED: Final[dict[str, str]] = {
     "instances.generators.plain": "instances.generators.priority_classes",
     "instances.generators.bare_round": "instances.generators.base_round",
     "instances.suites.known": "instances.suites.best_known",
+    "simulation.daemons": "models.lifecycle.daemon_sets",
     "simulation.seats": "simulation.slots",
     "simulation.offspring": "simulation.owned_pods",
     "simulation.follower": "simulation.index_updater",

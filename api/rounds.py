@@ -20,6 +20,7 @@ from ..models.conditions import conditions_of
 from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
+from ..planners.assumptions import victim_notes
 from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import sparing_time_factor
 from ..planners.comparison.without_violations import with_alternative
@@ -136,7 +137,9 @@ def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> So
     domains = by_domain(solved, node_label) if topology else None
     plan = with_preconditions(solved.plan, cluster.snapshot)
     plan = plan.model_copy(update={"pending_causes": pending_causes(solved)})
-    plan = with_notes_and_conditions(plan, (*cluster.notes, *cascade_notes(solved)))
+    plan = with_notes_and_conditions(
+        plan, (*cluster.notes, *cascade_notes(solved), *victim_notes(cluster.snapshot, plan))
+    )
     return made_from(Solution(plan, domains), cluster)
 
 
@@ -219,6 +222,7 @@ def compare(
         comparison = _compare_schedulers(
             cluster.snapshot, placements, options, progress, without_evictions=without_evictions
         )
+    notes += victim_notes(cluster.snapshot, comparison.optimal, comparison.greedy)
     return made_from(Compared(with_notes_and_conditions(comparison, notes)), cluster)
 
 

@@ -5,7 +5,7 @@ from typing import Final
 from ..models.errors import InputError
 from ..models.kubernetes.controllers import DaemonSet, Job
 from ..models.kubernetes.meta import KubeObject
-from ..models.lifecycle.owners import Owners, PodOwner, workloads_in
+from ..models.lifecycle.owners import Owners, PodOwner
 from ..models.snapshot import Snapshot
 from ..models.validation import title
 
@@ -33,7 +33,7 @@ def check_pod_limit(snapshot: Snapshot, file: str) -> None:
         Naming the workload that exceeds the limit.
     """
     total, owners = 0, Owners(snapshot)
-    for item in workloads_in(snapshot):
+    for item in owners.workloads.values():
         total += 0 if owners.of(item) else desired_pods(item)
         if total > MAX_PODS:
             message = f"would bring the workloads to {total} pods; the limit is {MAX_PODS}"

@@ -12,6 +12,7 @@ from ..instances.parsing.objects import first_few
 from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
+from ..models.lifecycle.deletions import deleted_with_victims
 from ..models.lifecycle.owners import Owners, active_pods, owner_key
 from ..models.lifecycle.rollouts import rolling_workloads
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from ..models.inputs.changes import ChangedCluster
     from ..models.inputs.purchases import Catalogue
     from ..models.kubernetes.pod import Pod
+    from ..models.plan import Plan
     from ..models.results.suggest import Suggestions
     from ..models.snapshot import Snapshot
 
@@ -175,3 +177,10 @@ def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterat
     )
     if any(step.kind == ADD_NODE for step in steps):
         yield from of_new_nodes(snapshot)
+
+
+def victim_notes(snapshot: Snapshot, *plans: Plan) -> Iterator[str]:
+    """Yield a note for each plan whose victims take other pods along, which no tier counts."""
+    for plan in plans:
+        text = f"after the {plan.scheduler} plan's preemptions, controllers also delete these pods"
+        yield from assumption_about(text, deleted_with_victims(snapshot, plan))

@@ -24,15 +24,16 @@ from ..framework.planning.packing import first_by_name, pack
 from ..framework.state.state import State
 from ..models.inputs.scenario import Autoscaler as Settings
 from ..models.inputs.scenario import NodeGroup
+from ..models.kubernetes.controllers import DaemonSet
 from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
+from ..models.lifecycle.daemon_sets import daemons_on
 from ..models.lifecycle.daemons import is_daemon, keeps_node_in_use
 from ..models.lifecycle.node_factory import NodeFactory
 from ..models.lifecycle.owners import with_metadata, with_spec
 from .agenda import EARLY
-from .daemons import Daemons
 from .live_cluster import LiveCluster, LiveState
 from .node_pods import NewNodePodFactory
 from .world import World
@@ -121,13 +122,10 @@ class Autoscaler:
     world : World
     settings : Settings
         The scenario's autoscaler settings.
-    daemons : Daemons
-        The DaemonSet controller, which supplies the pods that a new node will run.
     """
 
-    def __init__(self, world: World, settings: Settings, daemons: Daemons) -> None:
+    def __init__(self, world: World, settings: Settings) -> None:
         self._world = world
-        self._daemons = daemons
         self._settings = settings
         self._random = random.Random(world.scenario.seed + settings.seed)
         snapshot = world.scenario.snapshot
@@ -281,7 +279,11 @@ class Autoscaler:
             )
             trial_state.renumber(sources)
         for n, node in enumerate(nodes, start=cluster.n_nodes):
-            for daemon in (*self._daemons.of(node), *self._static_pods(node)):
+            daemons = daemons_on(node, self._world.objects.all(DaemonSet), self._world.gates)
+            for daemon in (
+                *map(self._world.factory.with_admission_changes, daemons),
+                *self._static_pods(node),
+            ):
                 trial_cluster.reserve_for_daemon(n, pod_requests(daemon))
         return trial_cluster, trial_state
 

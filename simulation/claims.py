@@ -3,11 +3,11 @@
 Sources: KEP-4381; kubernetes pkg/controller/resourceclaim.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 
 from ..framework.dra.allocation import Allocation
 from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus
+from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.resource_api import (
     AllocationResult,
     ResourceClaim,
@@ -15,7 +15,7 @@ from ..models.kubernetes.resource_api import (
     ResourceClaimTemplate,
 )
 from ..models.kubernetes.scheduling import PodGroup
-from ..models.lifecycle.new_claims import device_claim
+from ..models.lifecycle.new_claims import with_resource_claims
 from ..models.lifecycle.owners import with_status
 from ..models.lifecycle.pod_removal import with_consumers
 from .agenda import LATE
@@ -49,12 +49,12 @@ class ClaimController:
         pod = self._world.pod(key)
         if pod is None:
             return
-        group = self._group(pod)
-        shared = group.spec.resource_claims if group else ()
-        if group and (statuses := self._create(group, shared)) != group.status.resource_claim_statuses:
-            self._world.change(group, with_status(group, resource_claim_statuses=statuses))
-        pod_entries = (entry for entry in pod.spec.resource_claims if entry not in shared)
-        self._world.edit(pod, resource_claim_statuses=self._create(pod, pod_entries))
+        group, templates = self._group(pod), self._world.objects.by_key(ResourceClaimTemplate)
+        objects = with_resource_claims(pod, group, templates, {})
+        # Claims are stored before the objects that refer to them.
+        for item in sorted(objects, key=lambda item: (isinstance(item, Pod), isinstance(item, PodGroup))):
+            if item not in (pod, group):
+                self._world.put(item)
 
     def _group(self, pod: Pod) -> PodGroup | None:
         """Return a pod's group, if groups can have claims."""
@@ -62,21 +62,6 @@ class ClaimController:
         if reference is None or not self._world.gates.enabled("DRAWorkloadResourceClaims"):
             return None
         return self._world.objects.get(PodGroup, f"{pod.namespace}/{reference.pod_group_name}")
-
-    def _create(
-        self, owner: Pod | PodGroup, entries: Iterable[PodResourceClaim]
-    ) -> tuple[PodResourceClaimStatus, ...]:
-        """Create the owner's missing claims from templates; return its updated claim statuses."""
-        statuses = {status.name: status for status in owner.status.resource_claim_statuses}
-        for entry in entries:
-            template = self._world.objects.get(
-                ResourceClaimTemplate, f"{owner.namespace}/{entry.resource_claim_template_name}"
-            )
-            if template is not None and entry.name not in statuses:
-                claim = device_claim(owner, entry.name, template.spec.spec, template.spec.metadata)
-                self._world.put(claim)
-                statuses[entry.name] = PodResourceClaimStatus(name=entry.name, resource_claim_name=claim.name)
-        return tuple(statuses.values())
 
     def allocate(self, key: str, allocation: Allocation) -> bool:
         """Write an allocation into a claim; return whether the claim exists."""

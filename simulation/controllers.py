@@ -1,20 +1,29 @@
-"""Simulate the controllers that keep a number of pods.
+"""Simulate the workload controllers, by the rules in `models.lifecycle`.
 
 Each workload is reconciled once for all changes at the same instant. So that a run is repeatable, a pod's
 name is its owner's name with a counter that is never reused, or with its ordinal in a StatefulSet.
 
 A `WorkloadKey` is the pair of a workload's kind and its `namespace/name`.
 
-Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,job}.
+Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,daemon,job}.
 """
 
 from collections import Counter, defaultdict
+from collections.abc import Iterable
 
-from ..models.kubernetes.controllers import Deployment, Job, ReplicaSet, ReplicationController, StatefulSet
+from ..models.kubernetes.controllers import (
+    DaemonSet,
+    Deployment,
+    Job,
+    ReplicaSet,
+    StatefulSet,
+)
 from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.node import Node
+from ..models.kubernetes.pod import Pod, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
-from ..models.kubernetes.workload_kinds import SCALABLE_KINDS
+from ..models.lifecycle.daemon_sets import eligibility
+from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims
 from ..models.lifecycle.owners import (
     OWNER_MODELS,
@@ -22,21 +31,20 @@ from ..models.lifecycle.owners import (
     keeps_revision,
     owned_by,
     owner_key,
+    with_metadata,
     with_replicas,
 )
 from ..models.lifecycle.revisions import equal_templates, up_to_date_pods
 from ..models.lifecycle.rollouts import (
-    awaited_pods,
+    RollingWorkload,
+    RolloutProgress,
     deployment_sizes,
     new_replica_set,
     template_hash,
 )
+from ..models.lifecycle.scaling import Vacancies, surplus_pods, template_for
 from ..models.lifecycle.surplus import (
-    condemned_pods,
-    ordinal_labels,
-    ordinal_of,
     ordinals_of,
-    surplus_pods,
 )
 from .agenda import EARLY
 from .disruptions import Disruptions
@@ -48,7 +56,7 @@ from .world import World
 
 
 class Controllers:
-    """Reconciles the `SCALABLE_KINDS`; `operators` handles the pods of other controllers.
+    """Reconciles the workloads of `World.owners`; `operators` handles the pods of other controllers.
 
     Parameters
     ----------
@@ -62,37 +70,47 @@ class Controllers:
     def __init__(self, world: World, disruptions: Disruptions, pod_groups: PodGroups) -> None:
         self._world = world
         self._disruptions = disruptions
-        self._owned_pods = OwnedPods(world, SCALABLE_KINDS)
-        self.jobs = Jobs(world, disruptions, self._owned_pods, pod_groups)
-        self.operators = Operators(world, disruptions, self._owned_pods)
+        self._owned_pods = OwnedPods(world)
+        self._vacancies = Vacancies(world.owners, world.objects.by_key(Pod), world.gates)
+        self.jobs = Jobs(pod_groups)
+        self.operators = Operators(world, disruptions, self._owned_pods, self.jobs)
         # Dictionaries with None values are ordered sets.
-        self._replica_sets: dict[str, dict[str, None]] = {}  # by the key of their Deployment
+        self._replica_sets: dict[WorkloadKey, dict[str, None]] = {}  # by their Deployment
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
+        self._dirty_nodes: dict[str, None] = {}  # the nodes on which to reconcile the DaemonSets
+        self._rolling: set[WorkloadKey] = set()  # the workloads that may have outdated pods
         self._rejected: dict[WorkloadKey, None] = {}  # the workloads of which admission rejected a pod
         self._last_pods: dict[str, Pod] = {}  # the removed pods of StatefulSets
         world.listeners.add(self._pod_changed, "Pod", owned=True)
-        world.listeners.add(self._changed, *SCALABLE_KINDS)
+        world.listeners.add(self._changed, *OWNER_MODELS)
+        # Node changes are ignored until there is a DaemonSet.
+        self._node_subscription = world.listeners.add(self._node_changed, "Node", asleep=True)
         world.agenda.after(0, self._restore_replica_sets, EARLY)
 
     def _restore_replica_sets(self) -> None:
         """Create the ReplicaSets that the input lacks, although it has their Deployments and pods."""
         world = self._world
-        pods_by_deployment: dict[str, list[Pod]] = defaultdict(list)
+        pods_by_deployment: dict[WorkloadKey, list[Pod]] = defaultdict(list)
         for pod in world.objects.all(Pod):
             owner = world.owners.of(pod)
-            if isinstance(owner, Deployment) and world.owners.holds_place(pod):
-                pods_by_deployment[owner.key].append(pod)
+            if owner and self._revision_label(owner) and world.owners.holds_place(pod):
+                pods_by_deployment[owner.kind, owner.key].append(pod)
         for key, pods in pods_by_deployment.items():
-            item = world.objects.by_key(Deployment)[key]
+            item = world.owners.workloads[key]
+            assert isinstance(item, Deployment)
             current = up_to_date_pods(world.owners, item.spec.template, pods)
             sizes = Counter(map(owner_key, pods))
             for name in dict.fromkeys(map(owner_key, (*current, *pods))):  # the first counts as the newest
-                revision = name[1].removeprefix(f"{key}-") if name[0] == "ReplicaSet" else "initial"
-                replica_set = new_replica_set(item, revision, sizes[name])
+                revision = name[1].removeprefix(f"{item.key}-") if name[0] == "ReplicaSet" else "initial"
+                replica_set = new_replica_set(item, self._revision_label(item), revision, sizes[name])
                 world.put(replica_set)
                 references = owned_by(replica_set, "", {}).owner_references
                 for pod in (pod for pod in pods if owner_key(pod) == name and name[0] != "ReplicaSet"):
                     world.edit(pod, meta={"owner_references": references})
+
+    def _revision_label(self, item: PodOwner) -> str:
+        """Return the hash label of a workload that runs its pods through ReplicaSets; empty for another."""
+        return self._world.owners.kinds.row_of(item).revision_label if isinstance(item, Deployment) else ""
 
     # -- work queue ------------------------------------------------------------
 
@@ -104,10 +122,14 @@ class Controllers:
             self._owned_pods.deleted(item)
         elif old is None and isinstance(new, Job):
             self.jobs.begin(new)
-        elif isinstance(old, StatefulSet) and isinstance(new, StatefulSet):
+            self.operators.deletions.failures.pop(new.key, None)
+        elif isinstance(old, RollingWorkload) and isinstance(new, RollingWorkload):
             self._owned_pods.edited(old, new)
+            self._rolling.add((new.kind, new.key))
+        if isinstance(item, DaemonSet):
+            self._world.listeners.wake(self._node_subscription)
         if isinstance(item, ReplicaSet) and (parent := self._owned_pods.parent(item)) is not None:
-            sets = self._replica_sets.setdefault(parent[1], {})
+            sets = self._replica_sets.setdefault(parent, {})
             if new is None:
                 sets.pop(item.key, None)
             else:
@@ -125,8 +147,11 @@ class Controllers:
         for claim in ephemeral_claims(pod) if new is None else ():
             world.change(world.objects.get(PersistentVolumeClaim, claim.key), None)
         if (key := self._owned_pods.parent(pod)) is not None:
-            self._owned_pods.record_change(key, old, new)
-            self._enqueue(key)
+            self._owned_pods.record_change(key, pod, exists=new is not None)
+            if not is_daemon(pod) or key not in world.owners.workloads:
+                self._enqueue(key)
+            elif old is None or new is None or pod.is_terminal or key in self._rolling:
+                self._enqueue_node(target_node(pod))
         for owner in world.owners.chain(pod):
             if isinstance(owner, Deployment):  # a rollout waits for pods
                 self._enqueue((owner.kind, owner.key))
@@ -135,10 +160,13 @@ class Controllers:
             elif isinstance(owner, StatefulSet) and new is None:
                 self._last_pods[pod.key] = pod
 
-    def _retry_later(self, item: PodOwner) -> None:
-        """Reconcile a workload again after admission rejected one of its pods."""
-        self._world.agenda.once(self._retry, self._world.delays.retry)
-        self._rejected[item.kind, item.key] = None
+    def _node_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        if node := new or old:
+            self._enqueue_node(node.name)
+
+    def _enqueue_node(self, name: str) -> None:
+        self._dirty_nodes[name] = None
+        self._world.agenda.once(self._run)
 
     def _retry(self) -> None:
         rejected, self._rejected = self._rejected, {}
@@ -152,30 +180,97 @@ class Controllers:
     def _run(self) -> None:
         """Reconcile the queued workloads, and delete the pods of those that no longer exist."""
         dirty, self._dirty = self._dirty, {}
-        for kind, key in dirty:
-            item = self._world.objects.get(OWNER_MODELS[kind], key)
+        nodes, self._dirty_nodes = self._dirty_nodes, {}
+        for key in dirty:
+            item = self._world.owners.workloads.get(key)
             if item is None:
-                for pod in self._owned_pods.orphans((kind, key)):
-                    self._disruptions.delete(pod)
-            elif isinstance(item, Deployment):
-                self._reconcile_deployment(item)
-            elif isinstance(item, ReplicaSet | ReplicationController):
-                self._reconcile_replica_set(item)
+                self._delete_pods(self._owned_pods.orphans(key))
+            elif isinstance(item, DaemonSet):
+                self._reconcile_nodes(item, self._world.objects.by_key(Node))
             elif isinstance(item, StatefulSet):
-                self._reconcile_stateful_set(item)
-            elif isinstance(item, Job) and not self.jobs.reconcile(item):
-                self._retry_later(item)
+                self._reconcile_ordinals(item)
+            elif isinstance(item, Job):
+                self._reconcile_job(item)
+            elif isinstance(item, Deployment) and self._revision_label(item):
+                self._reconcile_deployment(item)
+            elif not (isinstance(item, Deployment) and self._roll_out(item)):
+                pods = self._owned_pods.pods(item)
+                self._create_pods(item, self._vacancies.of(item, pods))
+                self._delete_pods(surplus_pods(item, pods))
+        for item in self._world.objects.all(DaemonSet) if nodes else ():
+            self._reconcile_nodes(item, nodes)
 
-    # -- kinds ------------------------------------------------------------
+    # -- pods ------------------------------------------------------------
 
-    def _reconcile_replica_set(self, item: ReplicaSet | ReplicationController) -> None:
-        active, template = self._owned_pods.active(item), item.spec.template
-        for _ in range(item.spec.replicas - len(active)):
-            if template and not self._owned_pods.create(item, template, self._owned_pods.next_name(item)):
-                self._retry_later(item)
+    def _create_pods(self, item: PodOwner, places: Iterable[str]) -> None:
+        """Create a pod for each place. If admission rejects one, stop and retry later."""
+        owned = self._owned_pods
+        for place in places:
+            if isinstance(item, StatefulSet):
+                name, template = f"{item.name}-{place}", self._ordinal_template(item, int(place))
+            else:
+                name, template = owned.next_name(item), None
+                owned.earlier_templates.pop(f"{item.namespace}/{name}", None)
+            if not owned.create(item, template_for(item, place, template), name):
+                self._world.agenda.once(self._retry, self._world.delays.retry)
+                self._rejected[item.kind, item.key] = None
                 return
-        for pod in surplus_pods(item, active, item.spec.replicas):
+
+    def _delete_pods(self, pods: Iterable[Pod]) -> None:
+        for pod in pods:
             self._disruptions.delete(pod)
+
+    def _roll_out(self, item: RollingWorkload) -> bool:
+        """Replace as many outdated pods as a workload's limits allow; return whether it has any."""
+        owned, key = self._owned_pods, (item.kind, item.key)
+        pods = list(filter(self._world.owners.holds_place, owned.pods(item))) if key in self._rolling else []
+        outdated = [pod for pod in pods if owned.is_due(item, pod)]
+        if not outdated:
+            self._rolling.discard(key)
+            return False
+        progress = RolloutProgress(
+            item, outdated, (pod for pod in pods if not owned.is_due(item, pod)), owned.is_ready
+        )
+        if key in self._rejected:
+            progress.vacant = dict.fromkeys(self._vacancies.of(item, pods, self._world.objects.all(Node)))
+        self._delete_pods(progress.to_delete())
+        places = progress.to_create()
+        if isinstance(item, DaemonSet):  # a node that is no longer eligible only loses its old pod
+            eligible = dict.fromkeys(
+                self._vacancies.of(item, (), filter(None, map(self._world.node, places)))
+            )
+            self._delete_pods(progress.outdated[place] for place in places if place not in eligible)
+            places = list(eligible)
+        self._create_pods(item, places)
+        return True
+
+    # -- ways to manage pods ------------------------------------------------------------
+
+    def _reconcile_job(self, job: Job) -> None:
+        pods = self._owned_pods.pods(job)
+        job = self.jobs.effective(job, pods)
+        surplus = surplus_pods(job, pods[::-1])
+        self.operators.dismissed.update(pod.key for pod in surplus)  # they use no retries
+        self._delete_pods(surplus)
+        self._create_pods(job, self._vacancies.of(job, pods, done=self.jobs.progress[job.key].done_indexes))
+
+    def _reconcile_nodes(self, item: DaemonSet, names: Iterable[str]) -> None:
+        """Create a DaemonSet's missing pods on some nodes, and delete those that should not be there."""
+        for name in names:
+            node = self._world.node(name)
+            pods = [pod for pod in self._owned_pods.pods(item, name) if not pod.is_terminal]
+            if node is None:  # its bound pods are deleted with it
+                self._delete_pods(pod for pod in pods if not pod.spec.node_name)
+            elif not pods:
+                self._create_pods(item, self._vacancies.of(item, pods, [node]))
+            elif not eligibility(item, node, self._world.gates).should_keep:
+                self._delete_pods(pods)
+            else:  # of several up-to-date pods keep one, preferably a bound one that is not terminating
+                pods = [pod for pod in pods if not self._owned_pods.is_due(item, pod)]
+                self._delete_pods(
+                    sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))[1:]
+                )
+        self._roll_out(item)
 
     def _reconcile_deployment(self, item: Deployment) -> None:
         """Move a Deployment's replicas from its old ReplicaSets to the one for its current template."""
@@ -201,17 +296,17 @@ class Controllers:
     def _replica_sets_of(self, item: Deployment) -> tuple[ReplicaSet, list[ReplicaSet]]:
         """Return the ReplicaSet of a Deployment's current template, created if missing, and the others."""
         template = item.spec.template
-        revision = template_hash(template)
-        keys = self._replica_sets.get(item.key, ())
+        revision, label = template_hash(template), self._revision_label(item)
+        keys = self._replica_sets.get((item.kind, item.key), ())
         sets = [stored for key in keys if (stored := self._world.objects.get(ReplicaSet, key)) is not None]
         by_template = (
-            replica_set for replica_set in sets if equal_templates(replica_set.spec.template, template)
+            replica_set for replica_set in sets if equal_templates(replica_set.spec.template, template, label)
         )
         by_name = (replica_set for replica_set in sets if replica_set.name == f"{item.name}-{revision}")
         newest = next(by_template, None) or next(by_name, None)
         if newest is None:
             # The first ReplicaSet starts at full size; a later one grows during the rollout.
-            newest = new_replica_set(item, revision, 0 if keys else item.spec.replicas)
+            newest = new_replica_set(item, label, revision, 0 if keys else item.spec.replicas)
             self._world.put(newest)
         return newest, [replica_set for replica_set in sets if replica_set is not newest]
 
@@ -223,44 +318,38 @@ class Controllers:
         if item.spec.replicas != replicas:
             self._world.change(item, with_replicas(item, replicas))
 
-    def _reconcile_stateful_set(self, item: StatefulSet) -> None:
+    def _reconcile_ordinals(self, item: StatefulSet) -> None:
         """Create missing pods, then delete surplus and outdated ones; with OrderedReady, one at a time."""
         owned, in_order = self._owned_pods, item.spec.pod_management_policy != "Parallel"
-        for ordinal in ordinals_of(item):
+        for ordinal in ordinals_of(item) if in_order else ():
             pod = self._world.pod(f"{item.key}-{ordinal}")
-            if pod is None and not self._create_ordinal(item, ordinal):
-                self._retry_later(item)
+            if pod is None or not owned.is_ready(pod):
+                self._create_pods(item, () if pod else [str(ordinal)])
                 return
-            if in_order and (pod is None or not owned.is_ready(pod)):
-                return
-        pods = owned.pods(item)
-        surplus = condemned_pods(item, pods)
-        for pod in surplus[:1] if in_order else surplus:
-            self._disruptions.delete(pod)
-        outdated = max((pod for pod in pods if owned.is_due(item, pod)), key=ordinal_of, default=None)
-        if outdated and not surplus and all(map(owned.is_ready, awaited_pods(item, outdated, pods))):
-            self._disruptions.delete(outdated)
+        self._create_pods(item, self._vacancies.of(item, ()))
+        if surplus := surplus_pods(item, owned.pods(item)):
+            self._delete_pods(surplus[:1] if in_order else surplus)
+        else:
+            self._roll_out(item)
 
-    def _create_ordinal(self, item: StatefulSet, ordinal: int) -> bool:
-        """Create a StatefulSet's pod, with the labels that webhooks gave its predecessor."""
+    def _ordinal_template(self, item: StatefulSet, ordinal: int) -> PodTemplateSpec:
+        """Return the template of a StatefulSet's pod, with the labels that webhooks gave its predecessor."""
         key, template = f"{item.key}-{ordinal}", item.spec.template
         last = self._last_pods.get(key)
         if last and keeps_revision(item, ordinal):
-            template = template_of(last)
-        else:
-            self._owned_pods.earlier_templates.pop(key, None)
-        labels = {
-            **(last.metadata.labels if last else {}),
-            **template.metadata.labels,
-            **ordinal_labels(item, ordinal),
-        }
-        return self._owned_pods.create(item, template, f"{item.name}-{ordinal}", labels)
+            return template_of(last)
+        self._owned_pods.earlier_templates.pop(key, None)
+        return (
+            with_metadata(template, labels=last.metadata.labels | template.metadata.labels)
+            if last
+            else template
+        )
 
     # -- calls from other components ------------------------------------------------------------
 
     def scale(self, kind: str, key: str, replicas: int) -> None:
         """Set a workload's replicas, or a Job's parallelism."""
-        item = self._world.objects.get(OWNER_MODELS[kind], key)
+        item = self._world.owners.workloads.get((kind, key))
         if item is None:
             self._world.record.write("Skipped", what=f"scale {kind} {key}: not found")
             return
@@ -268,10 +357,8 @@ class Controllers:
 
     def delete(self, item: KubeObject) -> None:
         """Delete a workload and the objects it owns."""
-        if item.kind == "Deployment":
-            for key in list(self._replica_sets.get(item.key, ())):
-                replica_set = self._world.objects.get(ReplicaSet, key)
-                if replica_set is not None:
-                    self.delete(replica_set)
+        for key in list(self._replica_sets.get((item.kind, item.key), ())):
+            if replica_set := self._world.objects.get(ReplicaSet, key):
+                self.delete(replica_set)
         self.operators.ended.add((item.kind, item.key))
         self._world.change(item, None)

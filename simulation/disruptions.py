@@ -14,7 +14,7 @@ from ..models.kubernetes.budgets import DELETION_TIMEOUT, fill_status
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
-from ..models.kubernetes.workload_kinds import SCALABLE_KINDS
+from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ..models.lifecycle.eviction import disruptions_allowed, ignores_budgets, needs_disruption
 from ..models.lifecycle.owners import with_status
 from .live_cluster import LivePdbTracker
@@ -45,7 +45,7 @@ class Disruptions:
         self._by_namespace: dict[str, list[str]] = {}  # namespace -> the keys of its budgets
         self._dirty: dict[str, None] = {}  # the budgets whose status must be recomputed
         self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
-        world.listeners.add(self._changed, "PodDisruptionBudget", *SCALABLE_KINDS)
+        world.listeners.add(self._changed, "PodDisruptionBudget", *BUILT_IN_KINDS)
 
     # -- counting ------------------------------------------------------------
 

@@ -33,7 +33,6 @@ from .arrivals import start_arrivals
 from .autoscaler import Autoscaler
 from .claims import ClaimController
 from .controllers import Controllers
-from .daemons import Daemons
 from .disruptions import Disruptions
 from .drains import Drains
 from .effects import Effects
@@ -73,13 +72,12 @@ class Simulation:
         self.disruptions = Disruptions(self.world)
         self._controllers = Controllers(self.world, self.disruptions, PodGroups(self.world))
         self._gangs = TranslatedGangs(self.world, self._controllers, self.disruptions)
-        daemons = Daemons(self.world, self.disruptions)
         self._kubelet = Kubelet(self.world, self.disruptions)
         self._drains = Drains(self.world, self.disruptions)
         effects = Effects(self.world, self.disruptions, ClaimController(self.world))
         self._scheduler = scheduler(effects)
         self._autoscaler = (
-            Autoscaler(self.world, scenario.autoscaler, daemons) if scenario.autoscaler is not None else None
+            Autoscaler(self.world, scenario.autoscaler) if scenario.autoscaler is not None else None
         )
         self.events = 0
 

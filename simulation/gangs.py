@@ -15,7 +15,7 @@ from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.lifecycle.gang_marks import has_gang_marks
-from ..models.lifecycle.owners import owner_key, with_spec
+from ..models.lifecycle.owners import as_pod_owner, owner_key, with_spec
 from ..models.snapshot import Snapshot
 from .agenda import EARLY
 from .controllers import Controllers
@@ -53,6 +53,8 @@ class TranslatedGangs:
         """Add or replace a custom resource."""
         self._custom[qualified_kind(item), item.key] = item
         self._controllers.operators.ended.discard((item.kind, item.key))
+        if workload := as_pod_owner(item, self._world.owners.kinds):
+            self._world.change(self._world.owners.workloads.get((item.kind, item.key)), workload)
         self._follow_order(item)
         self._changed(None, item)
 
@@ -60,7 +62,8 @@ class TranslatedGangs:
         """Delete a custom resource with the pods that it owns; return whether there was one."""
         matches = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
         if matches:
-            del self._custom[matches[0]]
+            if workload := as_pod_owner(self._custom.pop(matches[0]), self._world.owners.kinds):
+                self._controllers.delete(workload)
             self._controllers.operators.ended.add((kind, key))
             for pod in [pod for pod in self._world.objects.all(Pod) if owner_key(pod) == (kind, key)]:
                 self._disruptions.delete(pod)

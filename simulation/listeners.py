@@ -87,14 +87,15 @@ class Listeners:
         """Return the listeners for a change of an object; `location` is where a pod is afterwards."""
         is_owned = bool(item.metadata.owner_references)
         claims = not isinstance(item, Pod) or bool(item.spec.resource_claims)
-        key = item.kind, is_owned, claims, location
+        kind = type(item).__name__  # a custom workload counts as the built-in kind whose model it has
+        key = kind, is_owned, claims, location
         listeners = self._cache.get(key)
         if listeners is None:
             listeners = self._cache[key] = tuple(
                 subscription.listener
                 for subscription in self._subscriptions
                 if not subscription.asleep
-                and item.kind in subscription.kinds
+                and kind in subscription.kinds
                 and (is_owned or not subscription.owned)
                 and (claims or not subscription.claiming)
                 and (location is None or subscription.only in (None, location))

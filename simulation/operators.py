@@ -1,19 +1,21 @@
-"""Simulate the controllers that are not built in, or not in the input, from the table of kinds.
+"""Simulate what follows a pod's deletion: others go with it, and a copy may replace it.
 
-As in the planners, a deleted pod is replaced by a copy, and the pods that restart with it are deleted too.
+As in the planners, a copy stands in for a controller that is not simulated, or not in the input.
 """
 
-from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.meta import KubeObject, ObjectMeta
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemons import belongs_to_node
+from ..models.lifecycle.deletions import Deletions
 from ..models.lifecycle.owners import owner_key
-from ..models.lifecycle.restarts import restart_scope, restarts_among
-from .agenda import LATE
+from ..models.lifecycle.scaling import place_of
+from .agenda import LATE, NORMAL
 from .disruptions import Disruptions, is_deletion
+from .jobs import Jobs
 from .owned_pods import OwnedPods, WorkloadKey, template_of
 from .world import World
 
@@ -24,44 +26,58 @@ if TYPE_CHECKING:
 class Operators:
     """Replaces and restarts pods. `resources` has the current custom resources, by kind and key."""
 
-    def __init__(self, world: World, disruptions: Disruptions, owned: OwnedPods) -> None:
+    def __init__(self, world: World, disruptions: Disruptions, owned: OwnedPods, jobs: Jobs) -> None:
         self._world = world
         self._disruptions = disruptions
         self._owned = owned
+        self._jobs = jobs
         self.resources: dict[tuple[str, str], CustomResource] = {
             (qualified_kind(item), item.key): item for item in world.scenario.snapshot.custom_resources
         }
         self.ended: set[WorkloadKey] = set()  # workloads that were deleted or have failed
-        self._pods_by_scope: dict[str, dict[str, Pod]] = defaultdict(dict)
-        self._restarting: set[str] = set()
+        self.deletions = Deletions(world.owners, self.resources.values())
+        self.dismissed: set[str] = set()  # pods that their own group deletes, which has no further effects
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
         """Handle the change of a pod that has an owner."""
         owners = self._world.owners
-        if old is not None:
-            if is_deletion(old, new):
-                self._restart_others(old)
-            self._pods_by_scope.get(restart_scope(owners, old), {}).pop(old.key, None)
-            vacates_place = new is None or not (new.is_terminal or owners.holds_place(new))
-            if vacates_place and owners.holds_place(old) and owners.of(old) is None:
+        if old is not None and (new is None or new.is_terminating):
+            owner = owners.of(old)
+            keeps_place = new is not None and (new.is_terminal or owners.holds_place(new))
+            vacates_place = owners.holds_place(old) and not keeps_place
+            # A Job that waits for a pod's end counts the failure only then.
+            if vacates_place if isinstance(owner, Job) else is_deletion(old, new):
+                self._delete_others(old, new)
+            if vacates_place and owner is None:
                 self._world.agenda.after(0, self._replace, LATE, old)
-        if new is not None and (scope := restart_scope(owners, new)):
-            self._pods_by_scope[scope][new.key] = new
+            if new is None:
+                self.dismissed.discard(old.key)
+        self.deletions.pod_changed(old, new)
 
-    def _restart_others(self, pod: Pod) -> None:
-        """Delete the pods that go with a deleted one."""
-        world, scopes = self._world, self._pods_by_scope
-        peers = {**scopes.get(restart_scope(world.owners, pod), {}), **scopes.get(pod.key, {})}
-        if not peers or pod.key in self._restarting:
-            self._restarting.discard(pod.key)
+    def _delete_others(self, pod: Pod, terminating: Pod | None) -> None:
+        """Delete the pods that go with a deleted one, and end the jobs that fail."""
+        world, job = self._world, self._world.owners.of(pod)
+        target = (terminating or pod).condition("DisruptionTarget")
+        if pod.key in self.dismissed:
             return
-        restarts = restarts_among((peers | {pod.key: pod}).values(), world.owners, self.resources.values())
-        if pod.key in restarts.ends_job:
-            self.ended.add(owner_key(pod))
-        for key in peers if pod.key in restarts.ends_job else restarts.restarted_with.get(pod.key, ()):
-            if key != pod.key:
-                self._restarting.add(key)
-                world.agenda.after(0, self._disruptions.delete, LATE, peers[key])
+        lost_node = bool(pod.spec.node_name and world.node(pod.spec.node_name) is None)
+        preemption = target is not None and target.reason == "PreemptionByScheduler"
+        effects = self.deletions.record(
+            [pod], disruption=lost_node or target is not None, preemption=preemption
+        )
+        if isinstance(job, Job) and effects.failed_indexes:
+            self._jobs.progress[job.key].done_indexes.add(place_of(job, pod))
+        elif isinstance(job, Job) and effects.ended:
+            world.record.note(f"Job {job.key} fails: evictions have used up its retries")
+        for key in sorted(effects.restarted | effects.ended):
+            other = world.pod(key) or pod
+            if key in effects.ended:
+                self.ended.add(owner_key(other))
+                if isinstance(failed := world.owners.of(other), Job):
+                    self._jobs.progress[failed.key].ended = True
+            if other.key != pod.key:
+                self.dismissed.add(key)
+                world.agenda.after(0, self._disruptions.delete, NORMAL, other)
 
     def _replace(self, pod: Pod) -> None:
         """Create a copy of a pod. A controller that waits for its end reuses its name."""
@@ -71,7 +87,7 @@ class Operators:
             return
         meta = ObjectMeta(name=reference.name, namespace=pod.namespace, uid=reference.uid)
         owner = KubeObject(api_version=reference.api_version, kind=reference.kind, metadata=meta)
-        name = pod.name if row.replaces == "after-termination" else self._owned.next_name(owner)
+        name = pod.name if world.owners.replaces_after_termination(pod) else self._owned.next_name(owner)
         if world.pod(f"{pod.namespace}/{name}") is None and not self._owned.create(
             owner, template_of(pod), name
         ):

@@ -6,18 +6,17 @@ Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go
 """
 
 from collections import Counter
-from collections.abc import Container, Iterable
 from dataclasses import replace
-from typing import Any, NamedTuple
 
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.admission_policies import ResourceQuota
 from ..models.kubernetes.budgets import is_healthy
 from ..models.kubernetes.meta import KubeObject
-from ..models.kubernetes.pod import Pod, PodTemplateSpec
+from ..models.kubernetes.pod import Pod, PodSpec, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
+from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
-from ..models.lifecycle.owners import is_controller, owned_by, owner_key, with_spec
+from ..models.lifecycle.owners import is_built_in, is_controller, owned_by, owner_key, with_spec
 from ..models.lifecycle.pod_factory import PodFactory, from_template
 from ..models.lifecycle.quotas import Quotas
 from ..models.lifecycle.revisions import resumes_rollout, up_to_date_pods
@@ -30,49 +29,36 @@ WorkloadKey = tuple[str, str]
 """Kind and key of a workload."""
 
 
-class _TemplateKey(NamedTuple):
-    """Everything on which the pod made from a template depends."""
-
-    workload: WorkloadKey
-    template_id: int
-    factory: PodFactory  # adds the defaults of LimitRanges and RuntimeClasses; replaced when those change
-
-
 class OwnedPods:
-    """The pods of some kinds of workloads.
+    """The pods of the workloads whose controllers are simulated."""
 
-    Parameters
-    ----------
-    world : World
-    kinds : container of str
-    """
-
-    def __init__(self, world: World, kinds: Container[str]) -> None:
+    def __init__(self, world: World) -> None:
         self._world = world
-        self._kinds = kinds
-        self._owned: dict[WorkloadKey, dict[str, None]] = {}  # the keys of its pods, as an ordered set
+        # The keys of a workload's pods as an ordered set: all under None, and a DaemonSet's also by node.
+        self._owned: dict[tuple[WorkloadKey, str | None], dict[str, None]] = {}
         self._deleted: dict[WorkloadKey, KubeObject] = {}
         # By pod key: the template of a pod that is older than its workload's last edit.
         self.earlier_templates: dict[str, PodTemplateSpec] = {}
         self._next_number: Counter[WorkloadKey] = Counter()
-        self._template_pods: dict[_TemplateKey, tuple[PodTemplateSpec, Pod]] = {}  # see `_template_pod`
+        # For each workload: the template spec and the factory of its last pod, and that pod.
+        self._template_pods: dict[WorkloadKey, tuple[PodSpec, PodFactory, Pod]] = {}
 
     def parent(self, item: KubeObject) -> WorkloadKey | None:
-        """Return the workload of these kinds that controls an object, None if there is none."""
-        key = owner_key(item)
-        version = item.metadata.controller.api_version if item.metadata.controller else ""
-        is_built_in = "." not in version  # unlike the StatefulSet of apps.kruise.io
-        return key if is_built_in and key[0] in self._kinds else None
+        """Return the simulated workload that controls an object, None if there is none."""
+        owner = item.metadata.controller
+        if owner is None or is_built_in(owner):
+            return owner_key(item) if owner else None
+        row = self._world.owners.kinds.row(owner.kind, owner.api_version)
+        return owner_key(item) if row and row.manages and row.pod_sets else None
 
-    def record_change(self, key: WorkloadKey, old: KubeObject | None, new: KubeObject | None) -> None:
+    def record_change(self, key: WorkloadKey, pod: Pod, *, exists: bool) -> None:
         """Record that a workload's pod was added, changed or deleted."""
-        owned = self._owned.setdefault(key, {})
-        if new is not None:
-            owned[new.key] = None
-        elif old is not None:
-            owned.pop(old.key, None)
-            if key[0] == "DaemonSet":  # a StatefulSet may recreate the pod from that template
-                self.earlier_templates.pop(old.key, None)
+        for node in (None, target_node(pod)) if is_daemon(pod) else (None,):
+            owned = self._owned.setdefault((key, node), {})
+            if exists:
+                owned[pod.key] = None
+            else:
+                owned.pop(pod.key, None)
 
     def deleted(self, item: KubeObject) -> None:
         """Record a workload's deletion, which makes its pods orphans."""
@@ -98,22 +84,18 @@ class OwnedPods:
         """Whether a pod counts as available."""
         return is_healthy(pod, {}, self._world.now)
 
-    def pods(self, item: KubeObject, among: Iterable[str] | None = None) -> list[Pod]:
-        """Return a workload's pods; `among` limits the search to the given pod keys."""
-        keys = self._owned.get((item.kind, item.key), ()) if among is None else among
+    def pods(self, item: KubeObject, node: str | None = None) -> list[Pod]:
+        """Return a workload's pods; `node` limits a DaemonSet's to those on or for that node."""
+        keys = self._owned.get(((item.kind, item.key), node), ())
         pods = (self._world.pod(key) for key in keys)
         return [pod for pod in pods if pod is not None and is_controller(item, pod)]
-
-    def active(self, item: KubeObject) -> list[Pod]:
-        """Return a workload's pods that have not finished and do not terminate."""
-        return [pod for pod in self.pods(item) if not pod.is_terminal and not pod.is_terminating]
 
     def orphans(self, key: WorkloadKey) -> list[Pod]:
         """Return the pods of a deleted workload; those of an unknown one stay."""
         item = self._deleted.get(key)
         if item is not None:
             return self.pods(item)
-        if self._owned.get(key):
+        if self._owned.get((key, None)):
             kind, name = key
             fate = "stay, but are not replaced" if kind == "DaemonSet" else "are replaced by copies"
             self._world.record.note(f"{kind} {name} is not in the input: its pods {fate}")
@@ -128,24 +110,12 @@ class OwnedPods:
             if self._world.pod(f"{item.namespace}/{name}") is None:
                 return name
 
-    def create(
-        self,
-        item: KubeObject,
-        template: PodTemplateSpec,
-        name: str,
-        labels: dict[str, str] | None = None,
-        annotations: dict[str, str] | None = None,
-        spec: dict[str, Any] | None = None,
-    ) -> bool:
-        """Submit a pod with additions to its template; return whether admission accepts it."""
+    def create(self, item: KubeObject, template: PodTemplateSpec, name: str) -> bool:
+        """Submit a pod; return whether admission accepts it."""
         world = self._world
         pod = self._template_pod(item, template, name)
-        meta = owned_by(item, name, {**template.metadata.labels, **(labels or {})})
-        meta = meta.model_copy(
-            update={"annotations": {**template.metadata.annotations, **(annotations or {})}}
-        )
-        if spec:
-            pod = pod.model_copy(update={"spec": pod.spec.model_copy(update=spec)})
+        meta = owned_by(item, name, template.metadata.labels)
+        meta = meta.model_copy(update={"annotations": template.metadata.annotations})
         pod, claims = with_volume_claims(pod.model_copy(update={"metadata": meta}), item)
         claims = [claim for claim in claims if world.objects.get(PersistentVolumeClaim, claim.key) is None]
         reason = self._rejection_reason(pod, item)
@@ -167,15 +137,11 @@ class OwnedPods:
 
         All pods of the template share its spec object, so their equivalence is cheap to detect.
         """
-        factory = self._world.factory
-        key = _TemplateKey((item.kind, item.key), id(template), factory)
-        if key not in self._template_pods:
-            # The entry holds the template so that its `id` stays valid.
-            self._template_pods[key] = (
-                template,
-                factory.with_admission_changes(from_template(item, template, name)),
-            )
-        _, pod = self._template_pods[key]
+        factory, key = self._world.factory, (item.kind, item.key)
+        spec, last_factory, pod = self._template_pods.get(key, (None, None, None))
+        if pod is None or spec is not template.spec or last_factory is not factory:
+            pod = factory.with_admission_changes(from_template(item, template, name))
+            self._template_pods[key] = template.spec, factory, pod
         return pod
 
     def _rejection_reason(self, pod: Pod, owner: KubeObject) -> str | None:

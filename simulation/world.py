@@ -23,7 +23,7 @@ from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..models.lifecycle.owners import OWNER_MODELS, Owners
+from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, is_built_in
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
@@ -91,6 +91,8 @@ class World:
 
     def start(self) -> None:
         """Add the objects of the scenario's cluster, those that others refer to first."""
+        for custom in list(self.owners.workloads.values()):
+            self.change(None, custom)
         pods = []
         for item in objects_of(self.scenario.snapshot):
             if isinstance(item, Pod):
@@ -122,8 +124,9 @@ class World:
             assert old is None or isinstance(old, Pod)
             self._change_pod(old, item if new is not None else None)
             return
-        self._handlers.change(old, new)
-        self.index.record_change(old, new)
+        if not isinstance(item, PodOwner) or is_built_in(item):  # only `owners` has the custom workloads
+            self._handlers.change(old, new)
+            self.index.record_change(old, new)
         if item.kind == "PriorityClass":
             self._admission.forget_classes()
         elif item.kind in ("LimitRange", "RuntimeClass"):

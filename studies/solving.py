@@ -17,6 +17,7 @@ from ..models.eviction_limits import EvictionLimits
 from ..models.kubernetes.features import FeatureGates
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.given import score_given
+from ..planners.comparison.rollouts import with_rollouts
 from ..planners.comparison.what_if import with_daemons_and_budgets
 from ..planners.first_attempt import after_first_attempt
 from ..solver.api import SolveOptions, load_solver, solve_greedy_round, solve_round
@@ -61,8 +62,10 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
 
 def _apply_variant_changes(run: Run, snapshot: Snapshot) -> Snapshot:
     for change_set in run.loaded_variant.changes:
+        changed = apply_changes(snapshot, change_set)
         # `with_daemons_and_budgets` adds the DaemonSet pods of new nodes, and recounts the PDBs.
-        snapshot, _ = with_daemons_and_budgets(snapshot, apply_changes(snapshot, change_set))
+        snapshot, _ = with_daemons_and_budgets(snapshot, changed)
+        snapshot = with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
     return snapshot
 
 

@@ -33,7 +33,12 @@ KEYS: Final = frozenset(
     *(*GANG_NAMES, *kueue.POD_SET_LABELS, kueue.PRIORITY_CLASS, coscheduling.GROUP_LABEL),
     *(volcano.PARTITION, volcano.PREEMPTABLE, kai.SUBGROUP, kai.QUEUE, kai.NODE_POOL, karpenter.NODE_POOL),
     *(kai.PRIORITY_CLASS, gpu_sharing.KAI_CARD, gpu_sharing.CARD_MEMORY, *gpu_sharing.KAI_MARKS),
-    *(label for row in WORKLOAD_KINDS for label in (row.name_label, row.unit_label) if label),
+    *(
+        label
+        for row in WORKLOAD_KINDS
+        for label in (row.name_label, row.unit_label, row.revision_label)
+        if label
+    ),
 }
 """Label and taint keys."""
 

@@ -207,7 +207,7 @@ _ROLES: Final = {
     ),
     "WorkloadKindSpec": (
         "group=group kind=kind wraps=drop submitsFrom=drop units=drop restartPolicy=drop restartsAlone=drop "
-        "nameLabel=key unitLabel=key revisionLabel=key"
+        "nameLabel=key unitLabel=key revisionLabel=key maxSurge=drop maxUnavailable=drop partition=drop"
     ),
     "NodePoolSpec": "limits=amounts",
     "PoolDisruption": "consolidationPolicy=enum consolidateAfter=keep",

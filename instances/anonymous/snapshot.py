@@ -15,6 +15,7 @@ from ...models.kubernetes.gpu_sharing import HAMI_SCHEDULER
 from ...models.kubernetes.kinds import model_of
 from ...models.kubernetes.kueue import GATES
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, SCHEDULER
+from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS, UNKNOWN_KIND, KindTable, WorkloadKind
 from ...models.progress import ProgressListener, ignore_progress
 from ..parsing.recognition import is_stored
 from .pseudonyms import Pseudonyms, ordinal
@@ -41,10 +42,11 @@ class Anonymiser:
             (*GATES, *KNOWN_DRIVERS, STANDARD_ATTRIBUTES, DEFAULT_QUEUE, SCHEDULER, HAMI_SCHEDULER)
         )
         self._rewriter = StringRewriter(self._pseudonyms)
-        self._stateful_sets: list[tuple[str, tuple[str, ...]]] = []  # each with its claim templates' names
+        self._rows: list[WorkloadKind] = []
+        # By kind, apiVersion and name: the workloads and pods' owners, each with its claim templates' names.
+        self._workloads: dict[tuple[str, str, str], list[str]] = {}
         self._operator_names: dict[str, tuple[str, str, str]] = {}  # each with its head, separator and tail
-        self._deployments: set[str] = set()
-        self._replica_sets: set[str] = set()
+        self._replica_sets: dict[str, Mapping[str, str]] = {}  # each with the labels of one of its pods
 
     def collect(self, raw: Mapping[str, Any]) -> None:
         """Note the names in an object."""
@@ -55,22 +57,32 @@ class Anonymiser:
         self._record_composite_names(raw)
         if model is CustomWorkload:
             self._record_operator_names(raw)
+        elif model is WorkloadKind:
+            self._rows.append(WorkloadKind.model_validate(raw))
 
     def finish_collection(self) -> None:
         """End the collection pass, and assign the pseudonyms."""
-        self._define_stateful_set_names()
-        self._define_replica_set_names()
+        kinds = KindTable(self._rows)
+        numbered, revisioned = [], set()
+        for (kind, version, name), claim_templates in self._workloads.items():
+            row = kinds.row(kind, version) or BUILT_IN_KINDS.get(kind, UNKNOWN_KIND)
+            if row.manages == "ordinals":
+                numbered.append((name, claim_templates))
+            elif row.revision_label:
+                revisioned.add(name)
+        self._define_stateful_set_names(numbered)
+        self._define_replica_set_names(kinds, revisioned)
         self._define_operator_names()
         self._note_preserved_names()
         self._pseudonyms.assign()
 
-    def _define_stateful_set_names(self) -> None:
+    def _define_stateful_set_names(self, sets: list[tuple[str, list[str]]]) -> None:
         """Derive the pseudonyms of StatefulSets' pods and claims from the sets and claim templates."""
-        set_names = {name for name, _ in self._stateful_sets}
+        set_names = {name for name, _ in sets}
         # A set's pods are named <set>-<ordinal>, and its claims <claim template>-<set>-<ordinal>.
         claim_prefixes = {
             f"{template}-{set_name}": (template, set_name)
-            for set_name, templates in self._stateful_sets
+            for set_name, templates in sets
             for template in templates
         }
         for name in self._pseudonyms.strings_in("name"):
@@ -84,13 +96,16 @@ class Anonymiser:
         for prefix, (template, set_name) in claim_prefixes.items():
             self._pseudonyms.define_composite(prefix, head=template, separator="-", tail=set_name)
 
-    def _define_replica_set_names(self) -> None:
-        """Derive the pseudonyms of ReplicaSets, named `<deployment>-<hash>`, from their Deployments'."""
-        for name in sorted(self._replica_sets):
-            deployment, _, template_hash = name.rpartition("-")
-            if deployment in self._deployments:
+    def _define_replica_set_names(self, kinds: KindTable, workloads: set[str]) -> None:
+        """Derive the pseudonyms of ReplicaSets, named `<workload>-<hash>`, from their workloads'."""
+        for name, labels in sorted(self._replica_sets.items()):
+            owner = kinds.replica_set_owner(name, labels)
+            head = owner[1] if owner else name.rpartition("-")[0]
+            if owner or head in workloads:
+                template_hash = name[len(head) + 1 :]
+                self._pseudonyms.collect("name", head)
                 self._pseudonyms.collect("suffix", template_hash)
-                self._pseudonyms.define_composite(name, head=deployment, separator="-", tail=template_hash)
+                self._pseudonyms.define_composite(name, head=head, separator="-", tail=template_hash)
 
     def _define_operator_names(self) -> None:
         """Derive the pseudonyms of the Jobs and claims of operators' workloads, with up to two ordinals."""
@@ -153,15 +168,17 @@ class Anonymiser:
                     claim_name = f"{name}-{volume_name}"  # Kubernetes creates the claim under this name
                     self._pseudonyms.collect("name", claim_name)
                     self._pseudonyms.define_composite(claim_name, head=name, separator="-", tail=volume_name)
-            owners = (owner for owner in _maps(meta, "ownerReferences") if owner.get("kind") == "ReplicaSet")
-            self._replica_sets.update(str(owner.get("name", "")) for owner in owners)
-        elif kind == "StatefulSet":
-            templates = (_map(item, "metadata") for item in _maps(spec, "volumeClaimTemplates"))
-            self._stateful_sets.append((name, tuple(str(item.get("name", "")) for item in templates)))
-        elif kind == "Deployment":
-            self._deployments.add(name)
+            for owner in _maps(meta, "ownerReferences"):
+                identity = str(owner.get("kind")), str(owner.get("apiVersion")), str(owner.get("name", ""))
+                self._workloads.setdefault(identity, [])
+                if owner.get("kind") == "ReplicaSet":
+                    self._replica_sets[identity[2]] = _map(meta, "labels")
         elif kind == "ReplicaSet":
-            self._replica_sets.add(name)
+            self._replica_sets.setdefault(name, {})
+        elif kind in BUILT_IN_KINDS or "reducedPodSets" in spec:
+            templates = (_map(item, "metadata") for item in _maps(spec, "volumeClaimTemplates"))
+            claim_names = self._workloads.setdefault((str(kind), str(raw.get("apiVersion")), name), [])
+            claim_names += (str(item.get("name", "")) for item in templates)
 
 
 def anonymous(

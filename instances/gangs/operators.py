@@ -51,7 +51,9 @@ def create_pods(translation: Translation) -> None:
     waiting = [
         item
         for item in workloads
-        if (item.spec.starting or (item.kind, item.key) not in started) and _is_waiting(item)
+        if (item.spec.starting or (item.kind, item.key) not in started)
+        and _is_waiting(item)
+        and not table.row_of(item).manages  # as for a Deployment, those pods need --expand
     ]
     claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
     for item in waiting:

@@ -21,8 +21,9 @@ from ...models.kubernetes.scheduling import PodGroup, PriorityClass
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ...models.lifecycle.daemons import pinned_to
 from ...models.lifecycle.jobs import job_labels
-from ...models.lifecycle.owners import OWNER_MODELS, PodOwner, owner_key
+from ...models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, owner_key
 from ...models.lifecycle.pod_factory import PodFactory, from_template
+from ..expand import owners_among
 from ..gangs.template import as_new_job, template_of_existing_gang, template_of_new_gang
 from ..parsing.files import read_files
 from ..parsing.objects import Objects
@@ -54,10 +55,7 @@ def load_template(path: str | Path, snapshot: Snapshot) -> Template:
     groups = objects.of(PodGroup)
     # The file's pods, or else its topmost workloads.
     sources: list[Pod | PodOwner] = [*objects.of(Pod)] or [
-        item
-        for kind in OWNER_MODELS.values()
-        for item in objects.of(kind)
-        if not objects.has(*owner_key(item))
+        item for item in owners_among(objects).workloads.values() if not objects.has(*owner_key(item))
     ]
     file_claim_templates = _missing(objects.of(ResourceClaimTemplate), snapshot.resource_claim_templates)
     claims = (
@@ -140,7 +138,7 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
         If there is no such pod, or it is a member of a group that is not a gang.
     """
     matches = [pod for pod in snapshot.pods if name in (pod.key, pod.name)]
-    if not matches and has_kind_prefix(name):
+    if not matches and has_kind_prefix(name, snapshot.custom_resources):
         return _template_of_reference(snapshot, name)
     if not matches:
         raise KubestowError(f"--pod: '{name}' is neither a file nor a pod of {snapshot.name}")
@@ -159,7 +157,10 @@ def template_of(snapshot: Snapshot, name: str) -> Template:
 
 def _template_of_reference(snapshot: Snapshot, reference: str) -> Template:
     """Return the template of an object of the snapshot that is named with its kind, such as `deploy/web`."""
-    source = find(snapshot, reference, ("Pod", *OWNER_MODELS))
+    owners = Owners(snapshot)
+    kinds = dict.fromkeys(("Pod", *OWNER_MODELS, *(kind for kind, _ in owners.workloads)))
+    source = find(snapshot, reference, tuple(kinds))
+    source = owners.workloads.get((source.kind, source.key), source)
     its_pods = (pod for pod in snapshot.pods if pod is source or owner_key(pod) == (source.kind, source.key))
     existing_pod = next(its_pods, None)
     new_pod = _new_pod(source, snapshot, snapshot.name)

@@ -22,7 +22,10 @@ if TYPE_CHECKING:
 
 
 def one_object(
-    model: type[KubeObject | KubeSchedulerConfiguration], raw: dict[str, Any], file: str
+    model: type[KubeObject | KubeSchedulerConfiguration],
+    raw: dict[str, Any],
+    file: str,
+    kinds: KindTable | None = None,
 ) -> KubeObject | KubeSchedulerConfiguration:
     """Read an object, fill in its defaults and check it; a pod without a phase is pending.
 
@@ -34,7 +37,7 @@ def one_object(
     raw = with_project_fields(raw)
     if model is CustomWorkload:
         try:
-            raw = to_custom_workload(raw, KindTable())
+            raw = to_custom_workload(raw, kinds or KindTable())
         except PathError as error:
             raise InputError(file, str(raw.get("kind")), *error.args) from None
     item = read(model, raw, file)
@@ -47,7 +50,9 @@ def one_object(
     return item
 
 
-def object_in(section: Section, raw: Any, field: str) -> KubeObject | KubeSchedulerConfiguration:
+def object_in(
+    section: Section, raw: Any, field: str, kinds: KindTable | None = None
+) -> KubeObject | KubeSchedulerConfiguration:
     """Read an object embedded in a field of a document's section; otherwise as `one_object`."""
     if not isinstance(raw, dict):
         raise section.error(field, "is not a Kubernetes object (a map with apiVersion, kind and metadata)")
@@ -55,6 +60,8 @@ def object_in(section: Section, raw: Any, field: str) -> KubeObject | KubeSchedu
         if not isinstance(raw.get(name), str) or not raw[name]:
             raise section.error(f"{field}.{name}" if field else name, "required")
     model = find_kind(raw["kind"], raw["apiVersion"])
+    if model is None and kinds and (row := kinds.row(raw["kind"], raw["apiVersion"])) and row.pod_sets:
+        model = CustomWorkload
     if model is None:
         raise section.error(field, f"{raw['apiVersion']} {raw['kind']} is not a supported kind")
-    return one_object(model, raw, section.file)
+    return one_object(model, raw, section.file, kinds)

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from ...models.kubernetes.field_paths import value_at
 from ...models.kubernetes.kinds import API_GROUPS, KINDS
 from .json_lists import LazyItems
 
@@ -68,7 +69,7 @@ def is_stored(raw: Mapping[str, Any]) -> bool:
 
 def resource_version(raw: Mapping[str, Any]) -> int:
     """Return an object's resourceVersion, or 0 if it has none that can be compared."""
-    text = str(_get(raw, "metadata.resourceVersion"))
+    text = str(value_at(raw, "metadata.resourceVersion"))
     return int(text) if re.fullmatch(r"[0-9]{1,20}", text) else 0
 
 
@@ -77,7 +78,7 @@ def with_inferred_kind(raw: Any) -> Any:
     if not isinstance(raw, dict) or raw.get("kind") or "metadata" not in raw:
         return raw
     for kind, signature in _SIGNATURES.items():
-        if all(any(_get(raw, path) is not None for path in part.split("|")) for part in signature.split()):
+        if all(value_at(raw, part) is not None for part in signature.split()):
             version = raw.get("apiVersion") or KINDS[kind].model_fields["api_version"].default
             return {**raw, "kind": kind, "apiVersion": version}
     return raw
@@ -115,9 +116,3 @@ def _is_object(raw: Any) -> bool:
         return bool(raw.keys() & {"kind", "metadata", "spec"})
     is_known_kind = raw.get("kind") == "List" or str(raw.get("kind")).removesuffix("List") in KINDS
     return is_known_kind and bool(raw.keys() & {"metadata", "spec", "items"})
-
-
-def _get(value: Any, path: str) -> Any:
-    for name in path.split("."):
-        value = value.get(name) if isinstance(value, dict) else None
-    return value

@@ -25,84 +25,90 @@ from ...models.kubernetes.kinds import KINDS, OPERATOR_KINDS
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.workload_kinds import SCALABLE_KINDS
+from ...models.kubernetes.workload_kinds import KindTable
+from ...models.lifecycle.owners import as_pod_owner
 from ..parsing.one_object import object_in
 from ..size_limits import MAX_PODS, desired_pods
+from ..what_if.references import has_kind_prefix
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Sequence
 
     from ...models.snapshot import Snapshot
     from ..parsing.field_reader import Section
 
 
-def read_event(section: Section, groups: set[str]) -> TimedEvent:
-    """Read an event; `groups` are the names of the autoscaler's groups."""
-    at = section.duration("at")
-    actions = [name for name in _ACTIONS if section.has(name)]
-    if len(actions) != 1:
+_ACTIONS: Final = (
+    "add",
+    "delete",
+    "scale",
+    "cordon",
+    "uncordon",
+    "drain",
+    "zoneDown",
+    "zoneUp",
+    "soldOut",
+    "inStock",
+    "arrivals",
+)
+
+
+def read_events(sections: Sequence[Section], groups: set[str], snapshot: Snapshot) -> list[TimedEvent]:
+    """Read the events of a cluster; `groups` are the names of the autoscaler's groups."""
+    kinds, pod_keys = KindTable(snapshot.custom_resources), {pod.key for pod in snapshot.pods}
+    events = []
+    for section in sections:
+        events.append(TimedEvent(section.duration("at"), _action(section, groups, kinds, pod_keys)))
+        section.close()
+    return events
+
+
+def _action(section: Section, groups: set[str], kinds: KindTable, pod_keys: set[str]) -> Action:
+    names = [name for name in _ACTIONS if section.has(name)]
+    if len(names) != 1:
         choices = ", ".join(_ACTIONS)
-        raise section.error("", f"must specify exactly one event of {choices}; found {len(actions)}")
-    action = _ACTIONS[actions[0]](section, groups)
-    section.close()
-    return TimedEvent(at, action)
+        raise section.error("", f"must specify exactly one event of {choices}; found {len(names)}")
+    match name := names[0]:
+        case "add":
+            return _put(section, kinds)
+        case "delete":
+            text = section.text(name)
+            if text in pod_keys or (re.fullmatch(r"[a-z0-9-]+/[^/ ]+", text) and not has_kind_prefix(text)):
+                return Delete("Pod", text)
+            return Delete(*_reference(section, name, (*_MODELS, *kinds.scalable_kinds())))
+        case "scale":
+            return _scale(section, kinds)
+        case "cordon" | "uncordon":
+            return Cordon(section.text(name), on=name == "cordon")
+        case "drain":
+            return Drain(section.text(name))
+        case "zoneDown" | "zoneUp":
+            return Zone(section.text("key", ZONE), section.text(name), unreachable=name == "zoneDown")
+        case "soldOut" | "inStock":
+            return _stock(section, name, groups, out=name == "soldOut")
+    return _arrivals(section)
 
 
-def _put(section: Section, groups: set[str]) -> Action:
+def _put(section: Section, kinds: KindTable) -> Action:
     objects: list[KubeObject] = []
     for index, raw in enumerate(section.list_of("add")):
-        item = object_in(section, raw, f"add[{index}]")
+        item = object_in(section, raw, f"add[{index}]", kinds)
         if not isinstance(item, KubeObject):
             raise section.error(
                 f"add[{index}]", "the scheduler configuration cannot change during a simulation"
             )
-        if desired_pods(item) > MAX_PODS:
-            raise section.error(
-                f"add[{index}]", f"would have {desired_pods(item)} pods; the limit is {MAX_PODS}"
-            )
+        if (size := desired_pods(as_pod_owner(item, kinds) or item)) > MAX_PODS:
+            raise section.error(f"add[{index}]", f"would have {size} pods; the limit is {MAX_PODS}")
         objects.append(item)
     return Put(tuple(objects))
 
 
-def _delete(section: Section, groups: set[str]) -> Action:
-    kind, key = _reference(section, "delete", tuple(_MODELS))
-    return Delete(kind, key)
-
-
-def _scale(section: Section, groups: set[str]) -> Action:
-    kind, key = _reference(section, "scale", SCALABLE_KINDS)
+def _scale(section: Section, kinds: KindTable) -> Action:
+    kind, key = _reference(section, "scale", kinds.scalable_kinds())
     replicas = section.integer("replicas")
     if replicas > MAX_PODS:
         raise section.error("replicas", f"must be at most {MAX_PODS}, not {replicas}")
     return Scale(kind, key, replicas)
-
-
-def _cordon(section: Section, groups: set[str]) -> Action:
-    return Cordon(section.text("cordon"))
-
-
-def _uncordon(section: Section, groups: set[str]) -> Action:
-    return Cordon(section.text("uncordon"), on=False)
-
-
-def _drain(section: Section, groups: set[str]) -> Action:
-    return Drain(section.text("drain"))
-
-
-def _zone_down(section: Section, groups: set[str]) -> Action:
-    return Zone(section.text("key", ZONE), section.text("zoneDown"))
-
-
-def _zone_up(section: Section, groups: set[str]) -> Action:
-    return Zone(section.text("key", ZONE), section.text("zoneUp"), unreachable=False)
-
-
-def _sold_out(section: Section, groups: set[str]) -> Action:
-    return _stock(section, "soldOut", groups, out=True)
-
-
-def _in_stock(section: Section, groups: set[str]) -> Action:
-    return _stock(section, "inStock", groups, out=False)
 
 
 def _stock(section: Section, field: str, groups: set[str], *, out: bool) -> Action:
@@ -113,7 +119,7 @@ def _stock(section: Section, field: str, groups: set[str], *, out: bool) -> Acti
     return Stock(name, out=out)
 
 
-def _arrivals(section: Section, groups: set[str]) -> Action:
+def _arrivals(section: Section) -> Action:
     inner = section.section("arrivals", required=True)
     kinds = []
     for each in inner.sections("pods"):
@@ -149,7 +155,7 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
     key = key.strip()
     if kind in _MODELS and kind not in kinds:
         raise section.error(field, f"is for {', '.join(kinds)}, not for a {kind}")
-    model = _MODELS.get(kind)
+    model = _MODELS.get(kind, CustomWorkload if kind in kinds else None)
     if model is None or not issubclass(model, KubeObject) or not key:
         raise section.error(field, f"must name an object (such as {kinds[0]} default/web), not {text!r}")
     if model.namespaced and "/" not in key:
@@ -158,19 +164,6 @@ def _reference(section: Section, field: str, kinds: Sequence[str]) -> tuple[str,
 
 
 _MODELS: Final = KINDS | {kind: CustomWorkload for kind, _ in OPERATOR_KINDS if kind not in KINDS}
-_ACTIONS: Final[dict[str, Callable[[Section, set[str]], Action]]] = {
-    "add": _put,
-    "delete": _delete,
-    "scale": _scale,
-    "cordon": _cordon,
-    "uncordon": _uncordon,
-    "drain": _drain,
-    "zoneDown": _zone_down,
-    "zoneUp": _zone_up,
-    "soldOut": _sold_out,
-    "inStock": _in_stock,
-    "arrivals": _arrivals,
-}
 
 
 def check_event_targets(

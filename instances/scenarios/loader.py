@@ -19,7 +19,7 @@ from ..parsing.timestamps import DEFAULT_START, EPOCH
 from ..size_limits import check_pod_limit
 from .autoscaler import read_autoscaler
 from .cluster import read_cluster
-from .events import check_event_targets, read_event
+from .events import check_event_targets, read_events
 from .gangs import with_gangs
 from .trace import Trace, load_sktrace
 
@@ -114,7 +114,7 @@ class _Loader:
         autoscaler = read_autoscaler(top.section("autoscaler")) if top.has("autoscaler") else None
         groups = {group.name for group in autoscaler.groups} if autoscaler is not None else set()
         event_sections = top.sections("events")
-        events = [read_event(section, groups) for section in event_sections]
+        events = read_events(event_sections, groups, snapshot)
         check_event_targets(event_sections, events, snapshot, autoscaler)
         if trace is not None:
             may_add_nodes = autoscaler or event_sections

@@ -11,12 +11,15 @@ import re
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.errors import KubestowError
+from ...models.errors import InputError, KubestowError
 from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload, upstream_path
 from ...models.kubernetes.defaulting import default_pod
+from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ...models.kubernetes.workload_kinds import BUILT_IN_KINDS
+from ...models.kubernetes.workload_kinds import KindTable
+from ...models.lifecycle.owners import as_pod_owner
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
@@ -58,7 +61,7 @@ def path_of(text: str) -> list[str | int]:
 def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
     """Give one field of an object a value."""
     old = find(changed.snapshot, change.target)
-    raw = old.to_manifest()
+    raw = _manifest(changed, old)
     _set_at_path(raw, path_of(change.path), change.value, change.path)
     return _with_manifest(changed, old, raw)
 
@@ -66,7 +69,27 @@ def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
 def patch(changed: ChangedCluster, change: Patch) -> ChangedCluster:
     """Patch an object."""
     old = find(changed.snapshot, change.target)
-    return _with_manifest(changed, old, _merged(old.to_manifest(), change.merge))
+    return _with_manifest(changed, old, _merged(_manifest(changed, old), change.merge))
+
+
+def _manifest(changed: ChangedCluster, item: Any) -> Any:
+    """Return an object's manifest. A custom workload has its values at the paths that its row gives."""
+    raw = item.to_manifest()
+    if not isinstance(item, CustomWorkload):
+        return raw
+    row = KindTable(changed.snapshot.custom_resources).row_of(item)
+    if not (row.has_replicas and item.spec.reduced_pod_sets and row.pod_sets[0].count):
+        raise KubestowError(
+            f"{title(item)} cannot be edited: its kind needs `manages` and the path of a count"
+        )
+    spec, paths = raw["spec"], row.pod_sets[0]
+    raw["spec"] = {"suspend": item.spec.suspend or item.spec.dormant}
+    values = {path: spec.get("rolloutLimits", {}).get(name) for name, path in row.rollout_paths.items()}
+    values[paths.template] = spec["reducedPodSets"][0]["template"]
+    values[paths.count[0]] = spec["reducedPodSets"][0]["count"]
+    for path, value in values.items():
+        _set_at_path(raw, path_of(path.partition("|")[0]), value, path)
+    return raw
 
 
 def _set_at_path(raw: Any, path: list[str | int], value: Any, label: str) -> None:
@@ -122,9 +145,15 @@ def _merged(raw: Any, merge: Any) -> Any:
 
 def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) -> ChangedCluster:
     """Replace an object with the one parsed from a raw manifest."""
+    kinds = KindTable(changed.snapshot.custom_resources)
+    if isinstance(old, CustomWorkload):
+        try:
+            raw = to_custom_workload(raw, kinds)
+        except PathError as error:
+            raise InputError("", title(old), *error.args) from None
     for unknown in unknown_fields(type(old), raw):
         hint = f"; did you mean {unknown.nearest}?" if unknown.nearest else ""
-        raise KubestowError(f"{title(old)}: {unknown.path}: unknown field{hint}")
+        raise KubestowError(f"{title(old)}: {upstream_path(raw, unknown.path)}: unknown field{hint}")
     new = read(type(old), with_project_fields(dict(raw)), "")
     if (new.kind, new.key) != (old.kind, old.key):
         raise KubestowError(f"{title(old)}: kind, name and namespace cannot change")
@@ -136,8 +165,9 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
     notes = list(changed.notes)
     # An edited template starts a rollout, for which the first original is kept. The raw templates are
     # compared, because a field that the model drops, such as an annotation, starts one too.
-    if old.kind in BUILT_IN_KINDS and _template(raw) != _template(old.to_manifest()):
-        originals = {(old.kind, old.key): old.spec.template, **changed.snapshot.original_templates}
+    owner = as_pod_owner(old, kinds)
+    if owner and owner.spec.template and _template(raw) != _template(old.to_manifest()):
+        originals = {(old.kind, old.key): owner.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
     elif new == old:
         notes.append(f"{title(old)}: the change does not affect scheduling")
@@ -147,7 +177,8 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
 
 
 def _template(raw: Mapping[str, Any]) -> Any:
-    return (raw.get("spec") or {}).get("template")
+    spec = raw.get("spec") or {}
+    return [part.get("template") for part in spec.get("reducedPodSets", [spec])]
 
 
 def _admitted(changed: ChangedCluster, old: Any, new: Any) -> Any:

@@ -37,8 +37,8 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
         pod.key for pod in affected if not _never_evicted(pod) and owners.replaces_after_termination(pod)
     ]
     not_replaced = {*blocking, *(pod.key for pod in affected if _never_evicted(pod))}
-    replaced = [pod for pod in affected if pod.key not in not_replaced]
-    changed = delete_and_recreate_pods(changed, replaced, failed_nodes=names)
+    evicted = [pod for pod in affected if not _never_evicted(pod)]
+    changed = delete_and_recreate_pods(changed, evicted, failed_nodes=names, stuck=not_replaced)
     # In all three cases the old pod stays on its node, where it counts for affinity and holds its volumes.
     # So a deleted one is put back, under a new name because its replacement has the old one.
     pods = {pod.key: pod for pod in changed.snapshot.pods}

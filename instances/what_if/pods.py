@@ -9,11 +9,12 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...models.kubernetes.meta import Condition
 from ...models.lifecycle.daemons import is_daemon
+from ...models.lifecycle.deletions import Deletions
 from ...models.lifecycle.operator_budgets import stops_with_node
-from ...models.lifecycle.owners import Owners, with_status
+from ...models.lifecycle.owners import Owners, owner_key, with_status
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
-from ...models.lifecycle.restarts import restarts_of
 from ..parsing.objects import first_few
 from .references import find
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ...models.inputs.changes import ChangedCluster, DeletePod
+    from ...models.kubernetes.controllers import Job
     from ...models.kubernetes.pod import Pod
 
 
@@ -36,42 +38,58 @@ def delete_and_recreate_pods(
     failed_nodes: Collection[str] = (),
     *,
     disruption: bool = True,
+    stuck: Collection[str] = (),
 ) -> ChangedCluster:
-    """Delete pods, and those that restart with them; their controllers replace those that they can."""
+    """Delete pods, and those that go with them; their controllers replace those that they can.
+
+    The `stuck` pods (keys) cannot finish terminating, so they stay and are not replaced.
+    """
     before = changed.snapshot
-    owners, restarts = Owners(before), restarts_of(before)
-    keys = {pod.key for pod in pods}
-    restarted = {
-        key for group in {restarts.restarted_with.get(key, ()) for key in keys} for key in group
-    } - keys
-    pods = [*pods, *(pod for pod in before.pods if pod.key in restarted)]
+    owners = Owners(before)
+    deletions = Deletions(owners, before.custom_resources, before.pods)
+    effects = deletions.record(pods, disruption=disruption, stuck=stuck)
+    others = (effects.restarted | effects.ended) - {pod.key for pod in pods}
+    pods = [*pods, *(pod for pod in before.pods if pod.key in others and not pod.is_terminating)]
+    pods = [pod for pod in pods if pod.key not in stuck]
     node_bound = {
         pod.key for pod in pods if failed_nodes and (is_daemon(pod) or stops_with_node(owners.kinds, pod))
     }
     fates = {pod.key: "removed" if pod.key in node_bound else fate_of(pod, owners) for pod in pods}
-    reasons = not_replaced(
-        before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes, disruption=disruption
-    )
-    reasons.update(dict.fromkeys(sorted(keys & restarts.ends_job), "its Job fails"))
+    reasons = not_replaced(before, [pod for pod in pods if fates[pod.key] == "again"], failed_nodes)
+    reasons.update(dict.fromkeys(sorted(effects.failed_indexes), "its index of the Job fails"))
+    reasons.update(dict.fromkeys(sorted(effects.ended & fates.keys()), "its Job fails"))
     fates.update(dict.fromkeys(reasons, "lost"))
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
     gone = fates.keys() - recreated.keys()
-    snapshot = without_pods(before, gone, recreated)
+    failed = {owner_key(pod) for pod in pods if pod.key in effects.ended}
+    jobs = (_with_failures(job, deletions.failures[job.key], failed) for job in before.jobs)
+    snapshot = replace(without_pods(before, gone, recreated), jobs=tuple(jobs))
     notes = [
         f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
         for reason in dict.fromkeys(reasons.values())
     ]
-    if restarted:
+    if restarted := others & recreated.keys():
         notes.append(f"these pods restart with their group: {first_few(sorted(restarted))}")
     return replace(
         changed,
         snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, failed_nodes) for pod in snapshot.pods)),
         new_pods=tuple(key for key in changed.new_pods if key not in gone),
-        recreated={**changed.recreated, **recreated},
+        recreated={
+            key: changed.recreated.get(key, node)
+            for key, node in {**changed.recreated, **recreated}.items()
+            if key not in gone
+        },
         lost=(*changed.lost, *(key for key, fate in fates.items() if fate == "lost")),
         removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
         notes=(*changed.notes, *notes),
     )
+
+
+def _with_failures(job: Job, failures: int, failed_jobs: Collection[tuple[str, str]]) -> Job:
+    """Record deletions in a Job's status, where later changes see them."""
+    if (job.kind, job.key) in failed_jobs:
+        return with_status(job, conditions=(Condition(type="Failed", status="True"),))
+    return with_status(job, failed=job.status.failed + failures) if failures else job
 
 
 def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:

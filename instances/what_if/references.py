@@ -4,15 +4,20 @@ from __future__ import annotations
 
 from dataclasses import fields, replace
 from functools import cache
-from typing import Any, get_args, get_type_hints
+from typing import TYPE_CHECKING, Any, get_args, get_type_hints
 
 from ...models.errors import KubestowError
+from ...models.kubernetes.custom import CustomResource
+from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.kai import KaiQueue
 from ...models.kubernetes.kueue_queues import ClusterQueue, Cohort
 from ...models.kubernetes.meta import KubeObject
-from ...models.kubernetes.short_names import SHORT_NAMES
+from ...models.kubernetes.short_names import SHORT_NAMES, is_name_of_kind
 from ...models.snapshot import Snapshot
 from ...models.validation import title
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 
 @cache
@@ -36,14 +41,16 @@ def _kinds_by_name() -> dict[str, tuple[type[KubeObject], str]]:
     }
 
 
-def has_kind_prefix(reference: str) -> bool:
-    """Whether a reference has the form `KIND/NAME`."""
-    return "/" in reference and reference.partition("/")[0].partition(".")[0].lower() in _kinds_by_name()
+def has_kind_prefix(reference: str, custom: Iterable[KubeObject] = ()) -> bool:
+    """Whether a reference has the form `KIND/NAME`, for a built-in kind or that of a `custom` object."""
+    kind, slash, _ = reference.partition("/")
+    is_built_in = kind.partition(".")[0].lower() in _kinds_by_name()
+    return bool(slash) and (is_built_in or any(is_name_of_kind(kind, item.kind) for item in custom))
 
 
 def field_of(item: KubeObject) -> str:
     """Return the field of a snapshot that holds an object's kind."""
-    return _kinds_by_name()[item.kind.lower()][1]
+    return "custom_resources" if isinstance(item, CustomResource) else _kinds_by_name()[item.kind.lower()][1]
 
 
 def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any:
@@ -55,7 +62,7 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     ----------
     snapshot : Snapshot
     reference : str
-        `KIND/NAME`, `KIND/NAMESPACE/NAME`, or `KIND NAMESPACE/NAME`.
+        `KIND/NAME`, `KIND/NAMESPACE/NAME`, or `KIND NAMESPACE/NAME`. A pod needs no kind.
     kinds : tuple of str
         The allowed kinds; empty allows all.
 
@@ -64,15 +71,29 @@ def find(snapshot: Snapshot, reference: str, kinds: tuple[str, ...] = ()) -> Any
     KubestowError
         If there is none, or more than one.
     """
+    if not kinds or "Pod" in kinds:
+        try:
+            return _find_with_kind(snapshot, reference, kinds)
+        except KubestowError:
+            # A namespace may have the name of a kind, as in `jobs/web-0`.
+            names_pod = any(reference in (pod.key, pod.name) for pod in snapshot.pods)
+            if not names_pod and (kinds != ("Pod",) or has_kind_prefix(reference.replace(" ", "/"))):
+                raise
+        reference = f"pod/{reference}"
+    return _find_with_kind(snapshot, reference, kinds)
+
+
+def _find_with_kind(snapshot: Snapshot, reference: str, kinds: tuple[str, ...]) -> Any:
     kind, _, key = reference.strip().replace(" ", "/", 1).partition("/")
-    model_and_field = _kinds_by_name().get(kind.partition(".")[0].lower())
-    if model_and_field is None or not key.strip("/"):
+    workloads = (item for item in snapshot.custom_resources if isinstance(item, CustomWorkload))
+    items: list[KubeObject] = [item for item in workloads if is_name_of_kind(kind, item.kind)]
+    model, field = _kinds_by_name().get(kind.partition(".")[0].lower(), (CustomWorkload, ""))
+    if not (items or field) or not key.strip("/"):
         raise KubestowError(f"{reference!r} is not an object reference, such as deploy/web or pod/shop/web-0")
-    model, field = model_and_field
-    kind_name = model.model_fields["kind"].default
+    kind_name = items[0].kind if items else model.model_fields["kind"].default
     if kinds and kind_name not in kinds:
         raise KubestowError(f"{reference!r} must be a {' or '.join(kinds)}")
-    items: tuple[KubeObject, ...] = getattr(snapshot, field)
+    items += getattr(snapshot, field, ())
     is_key = "/" in key or not model.namespaced
     matches = [
         item for item in items if (item.key if is_key else item.name) == key and item.kind == kind_name

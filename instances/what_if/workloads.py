@@ -14,21 +14,19 @@ from typing import TYPE_CHECKING
 from ...models.errors import KubestowError
 from ...models.kubernetes.controllers import ReplicaSet
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.workload_kinds import SCALABLE_KINDS
 from ...models.lifecycle.owners import (
     Owners,
     PodOwner,
     active_pods,
+    as_pod_owner,
     with_metadata,
     with_replicas,
-    workloads_in,
 )
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
-from ...models.lifecycle.surplus import surplus_pods
+from ...models.lifecycle.scaling import surplus_pods
 from ...models.validation import title
-from ..expand import expand_workload
-from ..parsing.objects import Objects
+from ..expand import Expander
 from ..size_limits import MAX_PODS
 from .references import find, with_object
 
@@ -44,12 +42,15 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
         raise KubestowError(
             f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MAX_PODS}"
         )
-    old = find(snapshot, change.workload, SCALABLE_KINDS)
-    if parent := Owners(snapshot).of(old):
+    owners = Owners(snapshot)
+    old = find(snapshot, change.workload, owners.kinds.scalable_kinds())
+    if parent := owners.of(old):
         raise KubestowError(f"{title(old)} is managed by {title(parent)}; scale that instead")
-    new = with_replicas(old, change.replicas)
-    snapshot = with_object(snapshot, old, new)
-    surplus = dict.fromkeys(pod.key for pod in surplus_pods(new, active_pods(snapshot, new), change.replicas))
+    scaled = with_replicas(old, change.replicas)
+    if (new := as_pod_owner(scaled, owners.kinds)) is None:
+        raise KubestowError(f"{title(old)} has no pod template")
+    snapshot = with_object(snapshot, old, scaled)
+    surplus = dict.fromkeys(pod.key for pod in surplus_pods(new, active_pods(snapshot, new)))
     snapshot = without_pods(snapshot, surplus, ())
     existing = len(snapshot.pods)
     snapshot, notes = _with_missing_pods(snapshot, new)
@@ -66,14 +67,8 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
 
 def _with_missing_pods(snapshot: Snapshot, item: PodOwner) -> tuple[Snapshot, list[str]]:
     """Create a workload's missing pods; return the snapshot and admission's rejections."""
-    objects = Objects()
-    for each in (*workloads_in(snapshot), *snapshot.pods):
-        objects.include("", each)
-    expand_workload(objects, item)
-    pods = [_created(pod, snapshot) for pod in objects.of(Pod)[len(snapshot.pods) :]]
-    return with_new_pods(replace(snapshot, replica_sets=objects.of(ReplicaSet)), pods)
-
-
-def _created(pod: Pod, snapshot: Snapshot) -> Pod:
-    """Return a pod with the time of the round as its creation time."""
-    return with_metadata(pod, creation_timestamp=snapshot.now)
+    expander = Expander(Owners(snapshot), snapshot.pods)
+    objects = list(expander.new_objects(item, list(expander.vacancies(item))))
+    sets = (*snapshot.replica_sets, *(each for each in objects if isinstance(each, ReplicaSet)))
+    pods = (with_metadata(each, creation_timestamp=snapshot.now) for each in objects if isinstance(each, Pod))
+    return with_new_pods(replace(snapshot, replica_sets=sets), pods)

@@ -106,12 +106,12 @@ def _expected_and_desired(
     spec = budget.spec
     if spec.max_unavailable is not None:
         expected = _expected_pods(matching, scales)
-        return expected, max(0, expected - _pod_count(spec.max_unavailable, expected))
+        return expected, max(0, expected - pod_count(spec.max_unavailable, expected))
     if isinstance(spec.min_available, int):
         return len(matching), spec.min_available
     if spec.min_available is not None:
         expected = _expected_pods(matching, scales)
-        return expected, _pod_count(spec.min_available, expected)
+        return expected, pod_count(spec.min_available, expected)
     return 0, 0
 
 
@@ -129,9 +129,9 @@ def _expected_pods(matching: Sequence[Pod], scales: Scales) -> int:
     return sum(replicas.values()) + unmanaged
 
 
-def _pod_count(value: int | str, total: int) -> int:
-    """Convert a number or a percentage of `total`, such as "50%", to a number of pods, rounding up."""
+def pod_count(value: int | str, total: int, *, round_up: bool = True) -> int:
+    """Convert a number or a percentage of `total`, such as "50%", to a number of pods."""
     if isinstance(value, int):
         return value
     percent = int(value.rstrip("%"))
-    return (percent * total + 99) // 100
+    return (percent * total + (99 if round_up else 0)) // 100

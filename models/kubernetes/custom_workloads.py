@@ -15,6 +15,7 @@ from pydantic import Field
 
 from . import jobset, lws, ray
 from .base import Bool, StringMap, Texts, shared
+from .controllers import RollingUpdate
 from .custom import Count, CustomPart, CustomResource, Size
 from .field_paths import PathError, entries_at, value_at
 from .kueue import MULTI_KUEUE
@@ -75,6 +76,12 @@ class CustomPodSet(CustomPart):
     excludes_leader: Bool = False
 
 
+class RolloutLimits(RollingUpdate):
+    """The values at a row's `rollout_paths`."""
+
+    partition: Count = 0
+
+
 class CustomWorkloadSpec(CustomPart):
     """`units` copies of some pod sets.
 
@@ -89,6 +96,7 @@ class CustomWorkloadSpec(CustomPart):
     dormant: Bool = False
     restarts_together: Bool = False
     starting: Texts = ()
+    rollout_limits: RolloutLimits = shared(RolloutLimits())
 
 
 class CustomWorkload(CustomResource):
@@ -117,7 +125,16 @@ def to_custom_workload(raw: Mapping[str, Any], table: KindTable) -> dict[str, An
         "dormant": managed_by == MULTI_KUEUE or _has_finished(raw),
         "restartsTogether": row.restarts_together_under(policy_name),
     }
+    if row.rollout_paths:
+        spec["rolloutLimits"] = dict(_rollout_limits(raw, row))
     return {key: raw[key] for key in ("apiVersion", "kind", "metadata") if key in raw} | {"spec": spec}
+
+
+def _rollout_limits(raw: Mapping[str, Any], row: WorkloadKindSpec) -> Iterator[tuple[str, int | str]]:
+    for name, path in row.rollout_paths.items():
+        if (value := value_at(raw, path)) is not None:
+            is_percentage = name != "partition" and re.fullmatch(r"[0-9]{1,9}%", str(value))
+            yield name, value if is_percentage else _count(raw, path)
 
 
 def upstream_path(raw: Mapping[str, Any], path: str) -> str:

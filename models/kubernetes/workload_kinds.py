@@ -7,10 +7,10 @@ sets. A path is a dotted list of fields; `|` separates alternatives. Each *row* 
 Sources: kubernetes pkg/controller; each project's API types, and kueue pkg/controller/jobs.
 """
 
-from collections.abc import Iterable
-from typing import Final, Literal
+from collections.abc import Iterable, Mapping
+from typing import Final, Literal, Self
 
-from pydantic import Field
+from pydantic import Field, model_validator
 
 from .base import Bool, Texts
 from .custom import ClusterResource, Count, CustomPart
@@ -62,6 +62,8 @@ class WorkloadKindSpec(CustomPart):
         When a deleted pod is replaced: `at-once`, or `after-termination`. A Job's own policy overrides this.
     template_edit : str
         Whether an edited template `rolls-out`, applies to `new-pods` only, or is `rejected`.
+    max_surge, max_unavailable, partition : str
+        The paths of a rollout's limits: the first two for `replicas`, the last for `ordinals`.
     revision_label : str
         For a kind that has a ReplicaSet for each revision: the pod label that ends the ReplicaSet's name.
     wraps : str
@@ -97,6 +99,9 @@ class WorkloadKindSpec(CustomPart):
     manages: Literal["replicas", "ordinals", "completions", "nodes"] | None = None
     replaces: Literal["at-once", "after-termination"] = "at-once"
     template_edit: Literal["rolls-out", "new-pods", "rejected"] = "new-pods"
+    max_surge: str = ""
+    max_unavailable: str = ""
+    partition: str = ""
     revision_label: str = ""
     wraps: str = ""
     submits: Literal["job-template", "argo-steps", "volcano-flows"] | None = None
@@ -119,6 +124,16 @@ class WorkloadKindSpec(CustomPart):
         """Whether the controller keeps a stated number of pods, however often they are deleted."""
         return self.manages in ("replicas", "ordinals")
 
+    @property
+    def rollout_paths(self) -> dict[str, str]:
+        """The paths of a rollout's limits, by their names in Kubernetes."""
+        paths = {
+            "maxSurge": self.max_surge,
+            "maxUnavailable": self.max_unavailable,
+            "partition": self.partition,
+        }
+        return {name: path for name, path in paths.items() if path}
+
     def restarts_together_under(self, policy: str) -> bool:
         """Whether losing one pod recreates its unit, given the object's restart policy; empty if unset."""
         return self.restarts_together and policy not in self.restarts_alone
@@ -130,6 +145,21 @@ class WorkloadKind(ClusterResource):
     api_version: str = "kubestow/v1"
     kind: str = "WorkloadKind"
     spec: WorkloadKindSpec
+
+    @model_validator(mode="after")
+    def _check_managed_pods(self) -> Self:
+        row = self.spec
+        if row.manages and row.pod_sets:
+            paths, *others = row.pod_sets
+            if not row.has_replicas:
+                raise ValueError("spec.manages must be replicas or ordinals")
+            if others or paths.each or paths.less or len(paths.count) > 1:
+                raise ValueError("spec.manages requires one pod set with one count, without each or less")
+            if row.units or row.starts_together or row.restarts_together:
+                raise ValueError(
+                    "spec.manages cannot be combined with units, startsTogether or restartsTogether"
+                )
+        return self
 
 
 def _kubeflow(kind: str, field: str) -> WorkloadKindSpec:
@@ -210,9 +240,6 @@ BUILT_IN_KINDS: Final = {
     )
 }
 """The rows of Kubernetes' own controllers, which have typed models, by kind."""
-
-SCALABLE_KINDS: Final = tuple(kind for kind, row in BUILT_IN_KINDS.items() if row.pod_sets)
-"""Those that state a number of pods."""
 
 UNKNOWN_KIND: Final = WorkloadKindSpec(group="unknown", kind="Unknown")
 """The row of any other controller: it replaces a deleted pod at once, with a copy."""
@@ -322,6 +349,14 @@ class KindTable:
         """Return the row of an object or owner reference."""
         return self._rows.get((api_version.partition("/")[0], kind))
 
+    def row_of(self, item: KubeObject) -> WorkloadKindSpec:
+        """Return the row of a workload."""
+        return self.row(item.kind, item.api_version) or UNKNOWN_KIND
+
+    def scalable_kinds(self) -> tuple[str, ...]:
+        """Return the kinds whose controllers keep a stated number of pods."""
+        return tuple(row.kind for row in self._rows.values() if row.manages and row.pod_sets)
+
     def controller_row(self, item: KubeObject) -> WorkloadKindSpec:
         """Return the row of an object's controller.
 
@@ -335,10 +370,15 @@ class KindTable:
     def revision_owner(self, item: KubeObject) -> tuple[str, str] | None:
         """Return the kind and key of the workload behind a pod's ReplicaSet, from its name NAME-HASH."""
         owner = item.metadata.controller
-        if owner is not None and owner.kind == "ReplicaSet":
-            for row in self._revisioned:
-                if owner.name.endswith(suffix := "-" + item.metadata.labels.get(row.revision_label, "")):
-                    return row.kind, f"{item.namespace}/{owner.name.removesuffix(suffix)}"
+        if owner is None or owner.kind != "ReplicaSet":
+            return None
+        return self.replica_set_owner(f"{item.namespace}/{owner.name}", item.metadata.labels)
+
+    def replica_set_owner(self, name: str, pod_labels: Mapping[str, str]) -> tuple[str, str] | None:
+        """Return the kind and name of the workload that a ReplicaSet is named after, given a pod's labels."""
+        for row in self._revisioned:
+            if name.endswith(suffix := "-" + pod_labels.get(row.revision_label, "")):
+                return row.kind, name.removesuffix(suffix)
         return None
 
     def workload_unit_of(self, pod: Pod) -> tuple[WorkloadKindSpec, str, str] | None:

@@ -47,6 +47,7 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     """Whether a budget's inputs are unchanged: its pods, their workloads and its own spec."""
     return (
         workloads_in(before) == workloads_in(after)
+        and before.custom_resources == after.custom_resources
         and len(before.pods) == len(after.pods)
         and all(
             one is other or _counts_equally(one, other)

@@ -50,7 +50,7 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
     return [
         from_template(
             item,
-            item.spec.template.model_copy(update={"spec": daemon_spec(item, node)}),
+            item.spec.template.model_copy(update={"spec": daemon_spec(item, node.name)}),
             f"{item.name}-{node.name}",
         )
         for item in sets
@@ -58,9 +58,9 @@ def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> li
     ]
 
 
-def daemon_spec(item: DaemonSet, node: Node) -> PodSpec:
+def daemon_spec(item: DaemonSet, node: str) -> PodSpec:
     """Return the spec of a set's pod for a node, with its node affinity and the daemon tolerations."""
-    spec = pinned_to(Pod(spec=item.spec.template.spec), node.name).spec
+    spec = pinned_to(Pod(spec=item.spec.template.spec), node).spec
     implicit = (*_TOLERATIONS, *((_HOST_NETWORK_TOLERATION,) if spec.host_network else ()))
     tolerations = (*spec.tolerations, *(each for each in implicit if each not in spec.tolerations))
     return spec.model_copy(update={"tolerations": tolerations})
@@ -74,7 +74,7 @@ def eligibility(item: DaemonSet, node: Node, gates: FeatureGates) -> Eligibility
         return Eligibility(should_schedule=False, should_keep=False)
     if template.spec.node_name not in (None, "", node.name):
         return Eligibility(should_schedule=False, should_keep=False)
-    tolerations = daemon_spec(item, node).tolerations
+    tolerations = daemon_spec(item, node.name).tolerations
     evicting = [taint for taint in node.spec.taints if taint.effect == "NoExecute"]
     return Eligibility(
         should_schedule=first_untolerated(node.spec.taints, tolerations, gates) is None,

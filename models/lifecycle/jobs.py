@@ -6,11 +6,10 @@ Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go)
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Container, Iterable, Iterator
-from itertools import repeat
+from collections.abc import Iterable
 from typing import Final
 
-from ..kubernetes.annotations import COMPLETION_INDEX, INDEX_FAILURES
+from ..kubernetes.annotations import INDEX_FAILURES
 from ..kubernetes.controllers import Job, PodFailureRule
 from ..kubernetes.label_selectors import int64
 from ..kubernetes.pod import Pod
@@ -23,36 +22,49 @@ _END_CONDITIONS: Final = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTa
 
 
 def retries_left(job: Job, pod: Pod, *, disruption: bool = True) -> int | None:
-    """Return how many more evictions a Job tolerates, None for any; 0 if evicting `pod` fails it.
+    """Return how many more evictions a Job tolerates, None for any; 0 if `pod` would fail it or its index.
 
     Without `disruption`, they are plain deletions, which do not set the condition DisruptionTarget.
     """
-    spec = job.spec
-    rules = spec.pod_failure_policy.rules if spec.pod_failure_policy else ()
-    rules = tuple(rule for rule in rules if disruption or rule.on_exit_codes)
-    action = next((rule.action for rule in rules if _matches_eviction(rule)), "Count")
-    if action != "Count":
-        return None if action == "Ignore" else 0
-    if spec.backoff_limit_per_index is not None:
-        index_failures = int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0
-        if index_failures >= spec.backoff_limit_per_index:
-            return 0
-        if spec.backoff_limit is None:
-            return None
+    if fails_index(job, pod, disruption=disruption):
+        return 0
+    return job_retries_left(job, disruption=disruption)
+
+
+def fails_index(job: Job, pod: Pod, *, disruption: bool) -> bool:
+    """Whether a Job gives up a pod's completion index once the pod is deleted."""
+    action, limit = _action(job, disruption=disruption), job.spec.backoff_limit_per_index
+    failures = int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0
+    return action == "FailIndex" or (action == "Count" and limit is not None and failures >= limit)
+
+
+def job_retries_left(job: Job, *, disruption: bool) -> int | None:
+    """Return how many more deletions a Job as a whole tolerates; None for any."""
+    spec, action = job.spec, _action(job, disruption=disruption)
+    if action == "FailJob":
+        return 0
+    if action == "Ignore" or (spec.backoff_limit_per_index is not None and spec.backoff_limit is None):
+        return None
     limit = _DEFAULT_BACKOFF_LIMIT if spec.backoff_limit is None else spec.backoff_limit
     return max(limit - job.status.failed, 0)
 
 
-def failing_jobs(owners: Owners, evicted: Iterable[Pod], *, disruption: bool = True) -> set[str]:
+def failing_jobs(owners: Owners, evicted: Iterable[Pod]) -> set[str]:
     """Return the keys of the evicted pods whose Job does not survive these evictions."""
     job_pods = [(job, pod) for pod in evicted if isinstance(job := owners.of(pod), Job)]
     evictions = Counter(job.key for job, _ in job_pods)
     failing = set()
     for job, pod in job_pods:
-        retries = retries_left(job, pod, disruption=disruption)
+        retries = retries_left(job, pod)
         if retries is not None and evictions[job.key] > retries:
             failing.add(pod.key)
     return failing
+
+
+def _action(job: Job, *, disruption: bool) -> str:
+    rules = job.spec.pod_failure_policy.rules if job.spec.pod_failure_policy else ()
+    matching = (rule for rule in rules if (disruption or rule.on_exit_codes) and _matches_eviction(rule))
+    return next((rule.action for rule in matching), "Count")
 
 
 def _matches_eviction(rule: PodFailureRule) -> bool:
@@ -79,7 +91,8 @@ def desired_pods(job: Job, succeeded: int, active: int) -> int:
     spec = job.spec
     parallelism = 1 if spec.parallelism is None else spec.parallelism
     if spec.completions is None and spec.parallelism is not None:
-        return active if succeeded else parallelism  # a work queue starts no pod after its first success
+        # A work queue starts no pod after its first success.
+        return min(active, parallelism) if succeeded else parallelism
     completions = 1 if spec.completions is None else spec.completions
     return min(parallelism, max(completions - succeeded, 0))
 
@@ -87,11 +100,3 @@ def desired_pods(job: Job, succeeded: int, active: int) -> int:
 def job_labels(job: Job) -> dict[str, str]:
     """Return the labels that every pod of a Job gets."""
     return {"batch.kubernetes.io/job-name": job.name, "job-name": job.name}
-
-
-def index_marks(job: Job, used_indexes: Container[str]) -> Iterator[dict[str, str]]:
-    """Yield the label and annotation with the completion index of each next pod; empty if it has none."""
-    if job.spec.completion_mode != "Indexed":
-        return repeat({})
-    indexes = map(str, range(job.spec.completions or 0))
-    return ({COMPLETION_INDEX: index} for index in indexes if index not in used_indexes)

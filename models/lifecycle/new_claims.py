@@ -5,16 +5,17 @@ Sources: kubernetes pkg/controller/{resourceclaim,volume/ephemeral,statefulset};
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import TypeVar
 
 from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.meta import KubeObject, ObjectMeta
-from ..kubernetes.pod import Pod, PodTemplateSpec
-from ..kubernetes.resource_api import ResourceClaim, ResourceClaimSpec
+from ..kubernetes.pod import Pod, PodResourceClaim, PodResourceClaimStatus, PodTemplateSpec
+from ..kubernetes.resource_api import ResourceClaim, ResourceClaimSpec, ResourceClaimTemplate
+from ..kubernetes.scheduling import PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..kubernetes.volumes import PersistentVolumeClaimVolumeSource, Volume
-from .owners import owned_by, stable_uid, with_spec
+from .owners import owned_by, stable_uid, with_spec, with_status
 
 _WithPodSpec = TypeVar("_WithPodSpec", Pod, PodTemplateSpec)
 
@@ -22,6 +23,45 @@ _WithPodSpec = TypeVar("_WithPodSpec", Pod, PodTemplateSpec)
 def device_claim(owner: KubeObject, entry: str, spec: ResourceClaimSpec, meta: ObjectMeta) -> ResourceClaim:
     """Create the claim for one entry in the `resourceClaims` of a pod or group."""
     return ResourceClaim(metadata=_metadata(owner, "ResourceClaim", entry, meta), spec=spec)
+
+
+def with_resource_claims(
+    pod: Pod,
+    group: PodGroup | None,
+    templates: Mapping[str, ResourceClaimTemplate],
+    earlier: Mapping[str, ResourceClaim | None],
+) -> list[KubeObject]:
+    """Return a pod and its group, each with its missing claims in its status and followed by them.
+
+    An entry that the group lists too gets one claim for the whole group. `earlier` has the claims of the
+    pod's predecessor by entry, which stand in for missing templates; None means that it needed no claim.
+    """
+    shared = group.spec.resource_claims if group else ()
+    own = [entry for entry in pod.spec.resource_claims if entry not in shared]
+    objects = _with_claims_for(pod, own, templates, earlier) if own else [pod]
+    return [*objects, *(_with_claims_for(group, shared, templates, {}) if group else ())]
+
+
+def _with_claims_for(
+    owner: Pod | PodGroup,
+    entries: Iterable[PodResourceClaim],
+    templates: Mapping[str, ResourceClaimTemplate],
+    earlier: Mapping[str, ResourceClaim | None],
+) -> list[KubeObject]:
+    statuses = {item.name: item for item in owner.status.resource_claim_statuses}
+    claims = []
+    for entry in entries:
+        if entry.resource_claim_template_name is None or entry.name in statuses:
+            continue
+        template = templates.get(f"{owner.namespace}/{entry.resource_claim_template_name}")
+        if entry.name in earlier and earlier[entry.name] is None:
+            statuses[entry.name] = PodResourceClaimStatus(name=entry.name)
+        elif source := template.spec if template else earlier.get(entry.name):
+            claims.append(device_claim(owner, entry.name, source.spec, source.metadata))
+            statuses[entry.name] = PodResourceClaimStatus(
+                name=entry.name, resource_claim_name=claims[-1].name
+            )
+    return [with_status(owner, resource_claim_statuses=tuple(statuses.values())), *claims]
 
 
 def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:

@@ -15,6 +15,7 @@ from ..kubernetes.controllers import (
     ReplicationController,
     StatefulSet,
 )
+from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
@@ -96,22 +97,57 @@ def workloads_in(snapshot: Snapshot, kinds: Iterable[str] = BUILT_IN_KINDS) -> l
     return [item for kind in kinds for item in getattr(snapshot, OBJECT_FIELDS[OWNER_MODELS[kind]])]
 
 
+def is_built_in(item: KubeObject | OwnerReference) -> bool:
+    """Whether a workload is of one of the `BUILT_IN_KINDS`, unlike the StatefulSet of apps.kruise.io."""
+    return item.kind in BUILT_IN_KINDS and "." not in item.api_version
+
+
+def as_pod_owner(item: KubeObject, kinds: KindTable) -> PodOwner | None:
+    """Return a workload in the model of the built-in controller that its row describes, if any.
+
+    It keeps its own kind, and every command then scales it and rolls it out by that controller's rules.
+    """
+    if isinstance(item, PodOwner):
+        return item
+    row = kinds.row_of(item)
+    if not (row.has_replicas and isinstance(item, CustomWorkload) and item.spec.reduced_pod_sets):
+        return None
+    pod_set, limits = item.spec.reduced_pod_sets[0], item.spec.rollout_limits
+    labels, rolls_out = pod_set.template.metadata.labels, row.template_edit == "rolls-out"
+    spec: dict[str, object] = {
+        "replicas": 0 if item.spec.suspend or item.spec.dormant else pod_set.count,
+        "template": pod_set.template,
+        "selector": {"matchLabels": labels} if labels else None,
+    }
+    fields = {"apiVersion": item.api_version, "kind": item.kind, "metadata": item.metadata, "spec": spec}
+    if row.manages == "ordinals":
+        strategy = {"rollingUpdate": {"partition": limits.partition}} if rolls_out else {"type": "OnDelete"}
+        spec["updateStrategy"] = strategy
+        return StatefulSet.model_validate(fields)
+    spec.update(strategy={"rollingUpdate": limits}, paused=not rolls_out)
+    return (Deployment if rolls_out or row.revision_label else ReplicaSet).model_validate(fields)
+
+
 class Owners:
-    """Finds the workloads of pods, in a snapshot or among some objects; `kinds` has their rules."""
+    """Finds the workloads of pods, in a snapshot or among some objects.
+
+    `workloads` has them by kind and key, and `kinds` has their rules.
+    """
 
     def __init__(self, source: Snapshot | Iterable[KubeObject] = ()) -> None:
         objects = (
-            [*workloads_in(source), *source.custom_resources] if isinstance(source, Snapshot) else [*source]
+            [*source.custom_resources, *workloads_in(source)] if isinstance(source, Snapshot) else [*source]
         )
         self.kinds = KindTable(objects)
-        self._by_key = {(item.kind, item.key): item for item in objects if isinstance(item, PodOwner)}
+        owners = (as_pod_owner(item, self.kinds) for item in objects)
+        self.workloads = {(item.kind, item.key): item for item in owners if item}
 
     def record_change(self, old: KubeObject | None, new: KubeObject | None) -> None:
         """Follow the addition, update or deletion of a workload."""
         if isinstance(new, PodOwner):
-            self._by_key[new.kind, new.key] = new
+            self.workloads[new.kind, new.key] = new
         elif old is not None:
-            self._by_key.pop((old.kind, old.key), None)
+            self.workloads.pop((old.kind, old.key), None)
 
     def of(self, item: KubeObject) -> PodOwner | None:
         """Return an object's controller, if known; a Deployment substitutes for a missing ReplicaSet."""
@@ -119,7 +155,7 @@ class Owners:
         if reference is None:
             return None
         key = f"{item.namespace}/{reference.name}"
-        owner = self._by_key.get((reference.kind, key))
+        owner = self.workloads.get((reference.kind, key))
         if owner is None:
             return self._deployment_of(item, key) if reference.kind == "ReplicaSet" else None
         return owner if is_controller(owner, item) else None
@@ -127,8 +163,8 @@ class Owners:
     def _deployment_of(self, pod: KubeObject, replica_set: str) -> PodOwner | None:
         """Find the Deployment of a missing ReplicaSet. It must select a pod that lacks the hash label."""
         if named := self.kinds.revision_owner(pod):
-            return self._by_key.get(named)
-        owner = self._by_key.get(("Deployment", replica_set.rpartition("-")[0]))
+            return self.workloads.get(named)
+        owner = self.workloads.get(("Deployment", replica_set.rpartition("-")[0]))
         selector = owner.spec.selector if isinstance(owner, Deployment) else None
         return owner if selector is None or selector.matches(pod.metadata.labels) else None
 
@@ -183,7 +219,8 @@ class Owners:
         """Whether a pod's controller creates the next pod only once this one has ended."""
         if isinstance(job := self.of(pod), Job):
             return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
-        return self.kinds.controller_row(pod).replaces == "after-termination"
+        row = self.kinds.controller_row(pod)
+        return row.replaces == "after-termination" or row.manages == "ordinals"  # which reuses the name
 
     def holds_place(self, pod: Pod) -> bool:
         """Whether a pod keeps its controller from creating another in its place."""
@@ -215,7 +252,9 @@ def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
     ]
 
 
-def with_replicas(item: PodOwner, count: int) -> PodOwner:
-    """Return a workload of one of the `SCALABLE_KINDS` with another number of pods."""
-    field = BUILT_IN_KINDS[item.kind].pod_sets[0].count[0].removeprefix("spec.")
-    return item.model_copy(update={"spec": item.spec.model_copy(update={field: count})})
+def with_replicas(item: _Object, count: int) -> _Object:
+    """Return a workload of a scalable kind with another number of pods."""
+    if isinstance(item, CustomWorkload):
+        pod_sets = (each.model_copy(update={"count": count}) for each in item.spec.reduced_pod_sets)
+        return with_spec(item, reduced_pod_sets=tuple(pod_sets))
+    return with_spec(item, parallelism=count) if isinstance(item, Job) else with_spec(item, replicas=count)

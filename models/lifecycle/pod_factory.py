@@ -14,7 +14,7 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
@@ -24,13 +24,11 @@ from ..kubernetes.gpu_sharing import SHARE_CLAIM
 from ..kubernetes.meta import Condition, KubeObject
 from ..kubernetes.pod import (
     Pod,
-    PodResourceClaim,
-    PodResourceClaimStatus,
     PodSpec,
     PodStatus,
     PodTemplateSpec,
 )
-from ..kubernetes.resource_api import ResourceClaim, ResourceClaimTemplateSpec
+from ..kubernetes.resource_api import ResourceClaim
 from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
@@ -38,11 +36,10 @@ from .admission_plugins import AdmissionPlugins
 from .daemons import is_daemon
 from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
-from .new_claims import device_claim, with_volume_claims
+from .new_claims import with_resource_claims, with_volume_claims
 from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec, with_status
 from .quotas import Quotas
 
-_Claimant = TypeVar("_Claimant", Pod, PodGroup)
 _PENDING: Final = PodStatus(phase="Pending")
 _PRIORITY_FIELDS: Final = (
     "priority",
@@ -94,7 +91,7 @@ class PodFactory:
         self._ranges: dict[str, list[LimitRange]] = defaultdict(list)
         for item in snapshot.limit_ranges:
             self._ranges[item.namespace].append(item)
-        self._templates = {item.key: item.spec for item in snapshot.resource_claim_templates}
+        self._templates = {item.key: item for item in snapshot.resource_claim_templates}
         self._groups_own_claims = snapshot.feature_gates.known_to(snapshot.kube_version).enabled(
             "DRAWorkloadResourceClaims"
         )
@@ -203,41 +200,16 @@ class PodFactory:
         """
         pod, volumes = with_volume_claims(pod, owner)
         objects: list[KubeObject] = [claim for claim in volumes if claim.key not in self._volume_claims]
-        entries = pod.spec.resource_claims
-        reference = pod.spec.scheduling_group
-        group = self._groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
-        if entries and group and self._groups_own_claims:
-            # An entry that the group lists too gets one claim for the whole group (KEP-5729).
-            objects += self._with_resource_claims(group, group.spec.resource_claims, None)
-            entries = tuple(entry for entry in entries if entry not in group.spec.resource_claims)
-        if not entries:
+        if not pod.spec.resource_claims:
             return [pod, *objects]
-        return [*self._with_resource_claims(pod, entries, old), *objects]
-
-    def _with_resource_claims(
-        self, owner: _Claimant, entries: Iterable[PodResourceClaim], old: Pod | None
-    ) -> list[KubeObject]:
-        """Create the missing claims of a pod or group; return it, with them in its status, and the claims."""
-        statuses = {item.name: item for item in owner.status.resource_claim_statuses}
-        old_statuses = {item.name: item for item in old.status.resource_claim_statuses} if old else {}
-        claims: list[ResourceClaim] = []
-        for entry in entries:
-            if entry.resource_claim_template_name is None or entry.name in statuses:
-                continue
-            previous = old_statuses.get(entry.name)
-            if previous and previous.resource_claim_name is None:  # no claim is needed
-                statuses[entry.name] = previous
-                continue
-            source: ResourceClaimTemplateSpec | ResourceClaim | None
-            source = self._templates.get(f"{owner.namespace}/{entry.resource_claim_template_name}")
-            if source is None and previous:
-                source = self._resource_claims.get(f"{owner.namespace}/{previous.resource_claim_name}")
-            if source:
-                claims.append(device_claim(owner, entry.name, source.spec, source.metadata))
-                statuses[entry.name] = PodResourceClaimStatus(
-                    name=entry.name, resource_claim_name=claims[-1].name
-                )
-        return [with_status(owner, resource_claim_statuses=tuple(statuses.values())), *claims]
+        reference = pod.spec.scheduling_group if self._groups_own_claims else None
+        group = self._groups.get(f"{pod.namespace}/{reference.pod_group_name}") if reference else None
+        earlier = {}
+        for status in old.status.resource_claim_statuses if old else ():
+            claim = self._resource_claims.get(f"{pod.namespace}/{status.resource_claim_name}")
+            if claim or status.resource_claim_name is None:
+                earlier[status.name] = claim
+        return [*with_resource_claims(pod, group, self._templates, earlier), *objects]
 
     def admissible_copies(self, objects: Sequence[KubeObject]) -> tuple[int, str]:
         """Return how many times admission accepts some objects, and why it rejects them after that."""

@@ -17,7 +17,7 @@ from ..kubernetes.pod import PodStatus
 from ..kubernetes.resource_api import ResourceClaim, ResourceClaimConsumerReference, ResourceClaimStatus
 from ..kubernetes.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from .daemons import is_mirror
-from .jobs import failing_jobs, starts_pods
+from .jobs import starts_pods
 from .owners import with_status
 from .pod_factory import PodFactory
 from .unreplaced import finished_queue_workers, unready_predecessors
@@ -72,13 +72,11 @@ def _replacement(factory: PodFactory, old: Pod) -> Pod:
 
 
 def not_replaced(
-    snapshot: Snapshot, pods: Collection[Pod], lost_nodes: Collection[str] = (), *, disruption: bool = True
+    snapshot: Snapshot, pods: Collection[Pod], lost_nodes: Collection[str] = ()
 ) -> dict[str, str]:
     """Return why some deleted pods get no working replacement although they have a controller."""
     factory = PodFactory(snapshot)
-    reasons = dict.fromkeys(
-        sorted(failing_jobs(factory.owners, pods, disruption=disruption)), "its Job fails"
-    )
+    reasons = {}
     workers = finished_queue_workers(snapshot, factory.owners)
     predecessors = unready_predecessors(snapshot, factory.owners)
     deleted = {pod.key for pod in pods}

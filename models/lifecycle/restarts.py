@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..kubernetes import volcano
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.workload_units import workload_units
-from .owners import Owners
+from .owners import Owners, owner_key
 
 if TYPE_CHECKING:
     from ..kubernetes.pod import Pod
@@ -42,11 +42,11 @@ def restarts_of(snapshot: Snapshot) -> Restarts:
 
 
 def restart_scope(owners: Owners, pod: Pod) -> str:
-    """Return a key that a pod shares with those that may restart it, such as its leader's; empty for none."""
+    """Return a key that a pod shares with those it may go with, such as its leader's; empty for none."""
     if membership := owners.kinds.workload_unit_of(pod):
         return " ".join(membership[1:])
-    _, group, key = _owner(pod)
-    return key if group == "batch.volcano.sh" else owners.leader_of(pod)
+    is_job = owners.kinds.controller_row(pod).manages == "completions"
+    return owners.leader_of(pod) or (" ".join(owner_key(pod)) if is_job else "")
 
 
 def restarts_among(
@@ -62,7 +62,7 @@ def restarts_among(
         if pod.key in dependants:  # the garbage collector deletes them with it
             restarts.restarted_with[pod.key] = tuple(dict.fromkeys((pod.key, *dependants[pod.key])))
     for unit in workload_units(running, resources):
-        # A JobSet restarts only after one of its Jobs has failed, which no plan allows.
+        # A JobSet restarts only after one of its Jobs has failed; see `deletions`.
         if unit.restarts_together and not any(_owner(pod)[0] == "Job" for pod in unit.pods):
             keys = tuple(pod.key for pod in unit.pods)
             if len(keys) > 1:

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Final
 from ..kubernetes.annotations import REVISION, VPA_UPDATES
 from ..kubernetes.controllers import Deployment, ReplicaSet
 from ..kubernetes.label_selectors import int64
-from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from .daemons import is_daemon
 from .owners import owner_key
 from .rollouts import RollingWorkload, updates_pod
@@ -49,7 +48,8 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
     def matches(pod: Pod) -> bool:
         owner = owners.of(pod)
         if isinstance(owner, ReplicaSet):
-            return equal_templates(owner.spec.template, template)
+            label = owners.kinds.controller_row(owner).revision_label
+            return equal_templates(owner.spec.template, template, label)
         return _could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
@@ -73,9 +73,9 @@ def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Seque
     )
 
 
-def equal_templates(first: PodTemplateSpec, second: PodTemplateSpec) -> bool:
+def equal_templates(first: PodTemplateSpec, second: PodTemplateSpec, hash_label: str) -> bool:
     """Whether two templates are equal apart from the hash label that a Deployment adds."""
-    labels = [item.metadata.labels | {TEMPLATE_HASH: ""} for item in (first, second)]
+    labels = [item.metadata.labels | {hash_label: ""} for item in (first, second)]
     return (
         first.spec == second.spec
         and labels[0] == labels[1]

@@ -5,22 +5,24 @@ Sources: kubernetes pkg/controller/{deployment,daemon,statefulset}.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from hashlib import sha256
+from itertools import chain, islice
 
+from ..kubernetes.budgets import pod_count
 from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..kubernetes.pod import Pod, PodTemplateSpec
-from ..kubernetes.workload_kinds import TEMPLATE_HASH
 from ..snapshot import Snapshot
-from .owners import keeps_revision, owned_by, with_metadata
-from .surplus import ordinal_of
+from .owners import Owners, keeps_revision, owned_by, with_metadata
+from .scaling import place_of
+from .surplus import deletion_rank, ordinal_of
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
 
 
 def rolling_workloads(snapshot: Snapshot) -> tuple[RollingWorkload, ...]:
     """Return the workloads of the kinds that have rollouts."""
-    return (*snapshot.deployments, *snapshot.stateful_sets, *snapshot.daemon_sets)
+    return tuple(item for item in Owners(snapshot).workloads.values() if isinstance(item, RollingWorkload))
 
 
 def has_automatic_updates(item: object) -> bool:
@@ -40,15 +42,10 @@ def updates_pod(item: RollingWorkload, pod: Pod) -> bool:
 def rollout_limits(item: Deployment | DaemonSet, desired: int) -> tuple[int, int]:
     """Return maxSurge and maxUnavailable in pods. Only a Deployment's maxUnavailable is rounded down."""
     strategy = item.spec.strategy if isinstance(item, Deployment) else item.spec.update_strategy
-
-    def pod_count(value: int | str, *, round_up: bool) -> int:
-        if isinstance(value, int):
-            return value
-        hundredths = int(value.rstrip("%")) * desired
-        return -(-hundredths // 100) if round_up else hundredths // 100
-
-    surge = pod_count(strategy.rolling_update.max_surge, round_up=True)
-    unavailable = pod_count(strategy.rolling_update.max_unavailable, round_up=isinstance(item, DaemonSet))
+    surge = pod_count(strategy.rolling_update.max_surge, desired)
+    unavailable = pod_count(
+        strategy.rolling_update.max_unavailable, desired, round_up=isinstance(item, DaemonSet)
+    )
     if not surge and not unavailable:  # no pod could be replaced, so the controller allows one unavailable
         return 0, 1
     return surge, unavailable
@@ -63,16 +60,109 @@ def deployment_sizes(item: Deployment, *, new: int, new_ready: int, old: int) ->
     return min(desired, max(new, desired + surge - old)), min(old, max(desired - unavailable - new_ready, 0))
 
 
-def awaited_pods(item: StatefulSet, outdated: Pod, pods: Iterable[Pod]) -> list[Pod]:
-    """Return the pods that must be ready before a StatefulSet replaces its highest outdated one."""
-    is_ordered = item.spec.pod_management_policy != "Parallel"
-    return [pod for pod in pods if is_ordered or ordinal_of(pod) > ordinal_of(outdated)]
+class RolloutProgress:
+    """The pods of a workload during a rollout, and those that its controller deletes and creates next.
 
+    Attributes
+    ----------
+    outdated, updated : dict
+        The pods that are yet to be replaced, in that order, and all others. Each is stored under its place
+        (see `scaling`), or under its key if it has none.
+    unready : dict
+        The pods of both that are not ready, by key.
+    vacant : dict
+        The places without any pod, as an ordered set.
+    """
 
-def daemon_set_pace(item: DaemonSet, nodes: int) -> tuple[int, bool]:
-    """Return how many nodes may await a new pod at once, and whether their old pods run meanwhile."""
-    surge, unavailable = rollout_limits(item, nodes)
-    return surge or unavailable, surge > 0
+    def __init__(
+        self,
+        item: RollingWorkload,
+        outdated: Iterable[Pod],
+        updated: Iterable[Pod],
+        is_ready: Callable[[Pod], bool],
+    ) -> None:
+        self._item = item
+        self.updated = {self.place(pod): pod for pod in updated}
+        if isinstance(item, Deployment):
+            outdated = sorted(outdated, key=deletion_rank)
+        elif isinstance(item, StatefulSet):
+            outdated = sorted(outdated, key=ordinal_of, reverse=True)
+        self.outdated = {self.place(pod): pod for pod in outdated}
+        self.unready = {
+            pod.key: pod for pod in (*self.outdated.values(), *self.updated.values()) if not is_ready(pod)
+        }
+        self.vacant: dict[str, None] = {}
+        self._surging = {place: None for place in self.outdated if place in self.updated}  # have both pods
+        self._size = len(self.outdated | self.updated)
+
+    def place(self, pod: Pod) -> str:
+        """Return the key of a pod in `outdated` or `updated`."""
+        return place_of(self._item, pod) or pod.key
+
+    def to_delete(self) -> list[Pod]:
+        """Return the outdated pods that may go now."""
+        item = self._item
+        if isinstance(item, StatefulSet):
+            return [] if self.vacant or self.awaited() else list(islice(self.outdated.values(), 1))
+        if isinstance(item, Deployment):
+            ready = (pod for pod in self.outdated.values() if pod.key not in self.unready)
+            return list(
+                islice(chain(self._unready_outdated(), ready), len(self.outdated) - self._sizes(item)[1])
+            )
+        surge, unavailable = rollout_limits(item, self._size)
+        due = [place for place in self._surging if self.updated[place].key not in self.unready]
+        if not surge:
+            due += self._next_nodes(unavailable)
+        return [self.outdated[place] for place in due]
+
+    def to_create(self) -> list[str]:
+        """Return the places that get a new pod now."""
+        item = self._item
+        if isinstance(item, Deployment):
+            return [""] * (self._sizes(item)[0] - len(self.updated))
+        surge = rollout_limits(item, self._size)[0] if isinstance(item, DaemonSet) else 0
+        return [*self.vacant, *(self._next_nodes(surge) if surge else ())]
+
+    def awaited(self) -> list[Pod]:
+        """Return the unready pods that keep a StatefulSet from replacing its highest outdated one."""
+        if not (isinstance(self._item, StatefulSet) and self.outdated):
+            return []
+        is_ordered = self._item.spec.pod_management_policy != "Parallel"
+        highest = ordinal_of(next(iter(self.outdated.values())))
+        return [
+            pod
+            for pod in sorted(self.unready.values(), key=ordinal_of)
+            if is_ordered or ordinal_of(pod) > highest
+        ]
+
+    def record_deletion(self, pod: Pod) -> None:
+        """Record that an outdated pod is gone."""
+        del self.outdated[self.place(pod)]
+        self.unready.pop(pod.key, None)
+        self._surging.pop(self.place(pod), None)
+        if (place := place_of(self._item, pod)) and place not in self.updated:
+            self.vacant[place] = None
+
+    def record_creation(self, pod: Pod) -> None:
+        """Record a new pod, which is not ready yet."""
+        self.updated[self.place(pod)] = self.unready[pod.key] = pod
+        self.vacant.pop(self.place(pod), None)
+        if self.place(pod) in self.outdated:
+            self._surging[self.place(pod)] = None
+
+    def _unready_outdated(self) -> list[Pod]:
+        return [pod for pod in self.unready.values() if self.outdated.get(self.place(pod)) is pod]
+
+    def _sizes(self, item: Deployment) -> tuple[int, int]:
+        ready = len(self.updated) - sum(key in self.updated for key in self.unready)
+        return deployment_sizes(item, new=len(self.updated), new_ready=ready, old=len(self.outdated))
+
+    def _next_nodes(self, limit: int) -> list[str]:
+        """Return the nodes whose update may begin: the unready ones, and others until `limit` are waiting."""
+        waiting = {*self.vacant, *map(self.place, self.unready.values())}
+        untouched = (place for place in self.outdated if place not in self.updated and place not in waiting)
+        unready = (place for place in map(self.place, self._unready_outdated()) if place not in self.updated)
+        return [*unready, *islice(untouched, max(limit - len(waiting), 0))]
 
 
 def template_hash(template: PodTemplateSpec) -> str:
@@ -80,10 +170,10 @@ def template_hash(template: PodTemplateSpec) -> str:
     return sha256(template.model_dump_json(exclude_defaults=True).encode()).hexdigest()[:8]
 
 
-def new_replica_set(item: Deployment, revision: str, replicas: int) -> ReplicaSet:
-    """Return the ReplicaSet of a Deployment's current template."""
+def new_replica_set(item: Deployment, label: str, revision: str, replicas: int) -> ReplicaSet:
+    """Return the ReplicaSet of a Deployment's current template, which has its revision in `label`."""
     template = item.spec.template
-    labels = {**template.metadata.labels, TEMPLATE_HASH: revision}
+    labels = {**template.metadata.labels, label: revision}
     template = with_metadata(template, labels=labels)
     return ReplicaSet(
         metadata=owned_by(item, f"{item.name}-{revision}", labels),

@@ -4,12 +4,9 @@ Source: kubernetes pkg/controller/controller_utils.go (ActivePods, ActivePodsWit
 pkg/controller/statefulset/stateful_set_control.go (updateStatefulSet).
 """
 
-from collections.abc import Iterable, Sequence
-
 from ..kubernetes.annotations import DELETION_COST
 from ..kubernetes.controllers import StatefulSet
 from ..kubernetes.label_selectors import int64
-from ..kubernetes.meta import KubeObject
 from ..kubernetes.pod import Pod
 
 
@@ -42,28 +39,3 @@ def ordinals_of(item: StatefulSet) -> range:
     """Return the ordinals of the pods that a StatefulSet should have."""
     start = item.spec.ordinals.start if item.spec.ordinals is not None else 0
     return range(start, start + item.spec.replicas)
-
-
-def condemned_pods(item: StatefulSet, pods: Iterable[Pod]) -> list[Pod]:
-    """Return the pods whose ordinals are outside a StatefulSet's range, highest first.
-
-    The controller ignores a pod whose name has no ordinal.
-    """
-    ordinals = ordinals_of(item)
-    condemned = [pod for pod in pods if ordinal_of(pod) >= 0 and ordinal_of(pod) not in ordinals]
-    return sorted(condemned, key=ordinal_of, reverse=True)
-
-
-def surplus_pods(item: KubeObject, active: Sequence[Pod], desired: int) -> list[Pod]:
-    """Return the pods that a workload deletes to have the desired number, in that order."""
-    if isinstance(item, StatefulSet):
-        return condemned_pods(item, active)
-    return sorted(active, key=deletion_rank)[: len(active) - desired] if len(active) > desired else []
-
-
-def ordinal_labels(item: StatefulSet, ordinal: int) -> dict[str, str]:
-    """Return the labels that a StatefulSet adds to one of its pods."""
-    return {
-        "apps.kubernetes.io/pod-index": str(ordinal),
-        "statefulset.kubernetes.io/pod-name": f"{item.name}-{ordinal}",
-    }

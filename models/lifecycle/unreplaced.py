@@ -9,7 +9,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ..kubernetes.budgets import is_healthy
-from ..kubernetes.controllers import Job
+from ..kubernetes.controllers import Job, StatefulSet
 from .owners import owner_key
 from .surplus import ordinal_of
 
@@ -38,7 +38,7 @@ def finished_queue_workers(snapshot: Snapshot, owners: Owners) -> set[str]:
 def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
     """Return, for the pods of OrderedReady StatefulSets, a pod with a lower ordinal that is not ready."""
     members: dict[str, list[Pod]] = defaultdict(list)
-    if snapshot.stateful_sets:
+    if any(isinstance(item, StatefulSet) for item in owners.workloads.values()):
         for pod in snapshot.pods:
             ordered = owners.of(pod) is not None and owners.starts_in_order(pod)
             if ordered and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):

@@ -7,7 +7,7 @@ from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.kueue import KueueWorkload
 from ..kubernetes.kueue_queues import ClusterQueue, Cohort, FlavorQuota
 from ..kubernetes.volcano import VolcanoJob
-from .faults import FieldError, FieldErrors
+from .faults import FieldError, FieldErrors, number_or_share
 from .pod import template_errors
 
 
@@ -26,7 +26,10 @@ def volcano_job_errors(item: VolcanoJob) -> FieldErrors:
 
 
 def custom_workload_errors(item: CustomWorkload) -> FieldErrors:
-    """Validate the pod sets of an operator's new workload."""
+    """Validate the pod sets of an operator's new workload, and any workload's rollout limits."""
+    limits = item.spec.rollout_limits
+    yield from number_or_share(limits.max_surge, "maxSurge")
+    yield from number_or_share(limits.max_unavailable, "maxUnavailable", maximum=100)
     if not item.metadata.uid:
         for pod_set in item.spec.reduced_pod_sets:
             yield from template_errors(pod_set.template, f"pod set {pod_set.name}: template")

@@ -32,7 +32,7 @@ from ...models.results.what_if import (
 from ...models.tiers import importance, in_order
 from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
-from ..assumptions import of_changes
+from ..assumptions import of_changes, victim_notes
 from .rollouts import with_rollouts
 
 if TYPE_CHECKING:
@@ -137,7 +137,10 @@ def _solve_scenario(
         after = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
     greedy_nodes = _final_nodes(snapshot_after, after.greedy, changed.unreachable)
     outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
-    changed = replace(changed, notes=(*changed.notes, *outage_notes))
+    changed = replace(
+        changed,
+        notes=(*changed.notes, *outage_notes, *victim_notes(snapshot_after, after.optimal, after.greedy)),
+    )
     scenario = _scenario_result(snapshot, changed, snapshot_after, daemons, before, after)
     return scenario.model_copy(update={"rollouts": rollouts})
 

@@ -1,31 +1,36 @@
 """All commands agree about each row of the table of controller kinds."""
 
+import json
+
 import pytest
 from support.builders.lifecycle import ZONE, cluster, with_metadata
-from support.builders.what_if import budget, node, pod, workload
+from support.builders.what_if import budget, meta, node, pod, workload
 from support.runners.simulation import Run
+from support.runners.simulation import scenario as read_scenario
 
 import kubestow as ks
+from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.gangs.kueue_flavors import untolerated_taints
 from kubestow.instances.size_limits import MAX_PODS, check_pod_limit
 from kubestow.instances.what_if.apply import apply_changes
-from kubestow.models.errors import InputError
+from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs import changes
 from kubestow.models.inputs.scenario import SECOND, Delete, Drain, Put, Scale, Scenario, TimedEvent, Zone
 from kubestow.models.kubernetes.kueue import ResourceFlavorSpec
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.workload_kinds import (
     BUILT_IN_KINDS,
-    SCALABLE_KINDS,
     UNKNOWN_KIND,
     WORKLOAD_KINDS,
+    KindTable,
     WorkloadKindSpec,
 )
-from kubestow.models.lifecycle.owners import workloads_in
+from kubestow.models.lifecycle.owners import Owners, workloads_in
 from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import solve_round
 from kubestow.solver.options import SolveOptions
 
+SCALABLE_KINDS = KindTable().scalable_kinds()
 ROWS = [*BUILT_IN_KINDS.values(), *WORKLOAD_KINDS, UNKNOWN_KIND]
 each_row = pytest.mark.parametrize("row", ROWS, ids=lambda row: f"{row.kind}.{row.group}")
 NODES = [node("a", "x"), node("b", "y")]
@@ -254,3 +259,249 @@ def test_new_kind_needs_only_its_row(fields):
     row = WorkloadKindSpec.model_validate(spec)
     snapshot = cluster(*NODES, declared, herd, *running(row), expand=True)
     assert replaced_by_command(snapshot, "a") == (expected_replacements(row),) * 3
+
+
+HERDS = {
+    "new pods only": {"manages": "replicas"},
+    "rolling": {"manages": "replicas", "templateEdit": "rolls-out"},
+    "revisions": {"manages": "replicas", "templateEdit": "rolls-out", "revisionLabel": "example.com/hash"},
+    "ordinals": {"manages": "ordinals", "templateEdit": "rolls-out"},
+}
+
+
+def herd(cpu="1", **pace):
+    """Return a workload of a made-up kind, with field names of its own, that wants two pods."""
+    spec = {"size": 2, "member": controller("ReplicaSet", cpu)["spec"]["template"], "pace": pace}
+    return {"apiVersion": "example.com/v1", "kind": "Herd", "metadata": meta("web"), "spec": spec}
+
+
+def herd_objects(fields, **pace):
+    """Return the nodes, the row of that kind, its workload, and last its two pods."""
+    spec = {
+        "group": "example.com",
+        "kind": "Herd",
+        "podSets": [{"template": "spec.member", "count": ["spec.size"]}],
+        "maxSurge": "spec.pace.extra",
+        "maxUnavailable": "spec.pace.down",
+        "partition": "spec.pace.keep",
+        **fields,
+    }
+    row = {"apiVersion": "kubestow/v1", "kind": "WorkloadKind", "metadata": {"name": "herd"}, "spec": spec}
+    return [*NODES, row, herd(**pace), *running(WorkloadKindSpec.model_validate(spec))]
+
+
+def pods_after(tmp_path, objects, **event):
+    """Simulate one event from a scenario file, and return the pods that end on a node."""
+    document = {"duration": "900s", "cluster": {"objects": objects}, "events": [{"at": "1s", **event}]}
+    run = Run(read_scenario(tmp_path, json.dumps(document)))
+    return [item for item in run.simulation.world.objects.all(Pod) if item.spec.node_name]
+
+
+@pytest.mark.parametrize("name", HERDS)
+def test_new_kind_scales_by_its_row(name, tmp_path):
+    objects = herd_objects(HERDS[name])
+    assert len(cluster(*objects[:-2], expand=True).pods) == 2
+    snapshot = cluster(*objects, expand=True)
+    assert replaced_by_command(snapshot, "a") == (1, 1, 1)
+    for size in (1, 3):
+        assert len(what_if(snapshot, changes.ScaleWorkload("herd/web", size)).snapshot.pods) == size
+        assert len(pods_after(tmp_path, objects, scale="Herd shop/web", replicas=size)) == size
+    assert not pods_after(tmp_path, objects, delete="Herd shop/web")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", HERDS)
+def test_new_kind_works_in_suggest_and_fit(name):
+    objects = herd_objects(HERDS[name])
+    assert suggested_moves(*objects[2:])
+    assert ks.fit(cluster(*objects), "herd/web", workers=1).to_dict()["optimal"]["copies"] == 6
+    too_large = cluster(*objects[:3], herd("5"), expand=True)
+    [answer] = ks.suggest(too_large, "herd/web", workers=1).answer.answers
+    assert "Herd/web" in " ".join(answer.suggestions[0].kubectl)
+
+
+@pytest.mark.parametrize(
+    "name, pace, cpu, updated, ready",
+    [
+        ("new pods only", {}, "2", 0, 2),
+        *((name, {}, "2", 2, 2) for name in ("rolling", "revisions", "ordinals")),
+        *((name, {}, "4", 0, 2) for name in ("rolling", "revisions")),
+        *((name, {"extra": 0, "down": "50%"}, "4", 2, 2) for name in ("rolling", "revisions")),
+        ("rolling", {"down": 1}, "9", 0, 1),
+        ("ordinals", {}, "9", 0, 1),
+        ("ordinals", {"keep": 1}, "2", 1, 2),
+    ],
+    ids=str,
+)
+def test_new_kind_rolls_out_by_its_row(name, pace, cpu, updated, ready, tmp_path):
+    objects = herd_objects(HERDS[name], **pace)
+    edit = {"set": "herd/web", "field": "spec.member.spec.containers[0].resources.requests.cpu", "value": cpu}
+    [scenario] = ks.what_if(cluster(*objects), {"changes": [edit]}, workers=1).answer.scenarios
+    assert ([(item.updated, item.ready) for item in scenario.rollouts] or [(0, 2)]) == [(updated, ready)]
+    bound = pods_after(tmp_path, objects, add=[herd(cpu, **pace)])
+    assert sum(item.spec.containers[0].resources.requests["cpu"] > 1 for item in bound) == updated
+    assert len(bound) == ready
+
+
+@pytest.mark.parametrize(
+    "fields, pace, message",
+    [
+        ({"manages": "nodes"}, {}, "must be replicas or ordinals"),
+        ({"manages": "replicas", "units": "spec.copies"}, {}, "cannot be combined"),
+        ({"manages": "replicas"}, {"extra": "many"}, "spec.pace.extra"),
+    ],
+)
+def test_invalid_row_or_rollout_limit_is_rejected(fields, pace, message):
+    with pytest.raises(InputError, match=message):
+        cluster(*herd_objects(fields, **pace))
+
+
+@pytest.mark.parametrize("name", HERDS)
+def test_anonymous_pods_still_belong_to_a_new_kind(name):
+    objects = herd_objects(HERDS[name])
+    objects[3] = cluster(*objects).custom_resources[-1].to_manifest()  # the form that `snapshot` passes
+    snapshot = cluster(*anonymous(objects, Anonymiser()), expand=True)
+    assert [Owners(snapshot).scale_of(item)[1] for item in snapshot.pods] == [2, 2]
+
+
+@pytest.mark.parametrize("row", [row for row in ROWS if row.revision_label], ids=lambda row: row.kind)
+def test_anonymous_pods_still_name_their_missing_workload(row):
+    snapshot = cluster(*anonymous([*NODES, *running(row)[:2]], Anonymiser()))
+    kind, key = Owners(snapshot).workload_name(snapshot.pods[0]).split()
+    assert kind == row.kind
+    assert "web" not in key
+
+
+def job(**spec):
+    objects = running(BUILT_IN_KINDS["Job"], completions=2, completionMode="Indexed", **spec)
+    index = "batch.kubernetes.io/job-completion-index"
+    return [*(with_metadata(objects[k], "annotations", {index: str(k)}) for k in range(2)), objects[2]]
+
+
+def operator_group(api_version, kind, spec, owners):
+    """Return an operator's workload, and its pods on a and b with these owners."""
+    label = KindTable().row(kind, api_version).name_label
+    pods = (pod(f"web-{k}", "ab"[k], owner, labels={label: "web"}) for k, owner in enumerate(owners))
+    return [{"apiVersion": api_version, "kind": kind, "metadata": meta("web", uid="1"), "spec": spec}, *pods]
+
+
+def job_set(restarts):
+    spec = {"failurePolicy": {"maxRestarts": restarts}}
+    jobs = (workload("Job", name, backoffLimit=0) for name in "xy")
+    return [*operator_group("jobset.x-k8s.io/v1alpha2", "JobSet", spec, ["Job/x", "Job/y"]), *jobs]
+
+
+def volcano_job(action):
+    spec = {"policies": [{"event": "PodEvicted", "action": action}]}
+    head = {"apiVersion": "batch.volcano.sh/v1alpha1", "kind": "Job", "metadata": meta("web", uid="1")}
+    return [head | {"spec": spec}, *running(WorkloadKindSpec(group="batch.volcano.sh", kind="Job"))]
+
+
+# The objects, whether web-1 goes with web-0, and how many pods remain or are recreated.
+GROUPS = {
+    "Job fails": (job(backoffLimit=0), True, 0),
+    "Job retries": (job(backoffLimit=1), False, 2),
+    "index fails": (job(backoffLimitPerIndex=0), False, 1),
+    "JobSet fails": (job_set(0), True, 0),
+    "JobSet restarts": (job_set(1), True, 2),
+    "Volcano aborts": (volcano_job("AbortJob"), True, 0),
+    "Volcano restarts": (volcano_job("RestartJob"), True, 2),
+    "leader": ([pod("web-0", "a", "ReplicaSet/web"), pod("web-1", "b", "Pod/web-0")], True, 2),
+}
+WAYS = {
+    "deletion": (changes.DeletePod("shop/web-0"), Delete("Pod", "shop/web-0")),
+    "eviction": (changes.DeletePod("shop/web-0", evict=True), Drain("a")),
+    "node removal": (changes.RemoveNode("a"), Delete("Node", "a")),
+    "outage": (changes.Outage("x", ZONE), Zone(ZONE, "x", unreachable=True)),
+}
+
+
+def outcomes(objects, way):
+    """Return, for what-if and for simulate, whether web-1 is deleted and how many pods are active."""
+    snapshot = cluster(*NODES, *objects)
+    changed, run = what_if(snapshot, WAYS[way][0]), simulate(snapshot, WAYS[way][1])
+    deleted = "shop/web-1" in (*changed.lost, *changed.recreated), bool(run.of("PodGone", pod="shop/web-1"))
+    pods = changed.snapshot.pods, run.simulation.world.objects.all(Pod)
+    return [(deleted[k], sum(not item.is_terminating for item in pods[k])) for k in range(2)]
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("name", GROUPS)
+def test_same_pods_go_with_a_deleted_one(name, way):
+    objects, takes_peer, active = GROUPS[name]
+    assert outcomes(objects, way) == [(takes_peer, active)] * 2
+
+
+@pytest.mark.parametrize("name", GROUPS)
+def test_same_pods_go_with_a_preempted_one(name):
+    objects, takes_peer, _ = GROUPS[name]
+    snapshot = cluster(*NODES, *objects, pod("big", cpu="4", priority=9, nodeSelector={ZONE: "x"}))
+    [scenario] = ks.what_if(snapshot, {"changes": [{"cordon": "b"}]}, workers=1).answer.scenarios
+    for answer in (
+        ks.solve(snapshot, workers=1),
+        ks.greedy(snapshot),
+        ks.compare(snapshot, workers=1),
+        scenario,
+    ):
+        assert any("also delete these pods: shop/web-1" in note for note in answer.notes) == takes_peer
+    assert bool(simulate(snapshot, Put(())).of("PodGone", pod="shop/web-1")) == takes_peer
+
+
+def test_pod_that_stays_terminating_restarts_its_group_but_fails_no_job():
+    group = operator_group("leaderworkerset.x-k8s.io/v1", "LeaderWorkerSet", {}, ["StatefulSet/web"] * 2)
+    assert outcomes(group, "outage") == [(True, 1)] * 2
+    waiting_job = job(backoffLimit=0, podReplacementPolicy="Failed")
+    assert outcomes(waiting_job, "outage") == [(False, 1)] * 2
+    assert outcomes(waiting_job, "eviction") == [(True, 0)] * 2
+
+
+def test_job_retries_add_up_over_the_changes_of_a_scenario():
+    steps = changes.RemoveNode("a"), changes.RemoveNode("b"), changes.ScaleWorkload("job/web", 2)
+    changed = apply_changes(cluster(*NODES, *job(backoffLimit=1)), changes.ChangeSet(name="s", changes=steps))
+    assert (sorted(changed.lost), changed.recreated, changed.snapshot.pods) == (
+        ["shop/web-0", "shop/web-1"],
+        {},
+        (),
+    )
+
+
+@pytest.mark.parametrize("namespace", ["shop", "jobs", "pod"])
+def test_pod_is_accepted_by_its_printed_name(namespace, tmp_path):
+    objects, key = (
+        [*NODES, pod("web", "a") | {"metadata": meta("web", namespace=namespace)}],
+        f"{namespace}/web",
+    )
+    snapshot = cluster(*objects)
+    assert what_if(snapshot, changes.DeletePod(key)).lost == (key,)
+    assert what_if(snapshot, changes.SetField(key, "spec.priority", 7)).snapshot.pods[0].priority == 7
+    assert not pods_after(tmp_path, objects, delete=key)
+    with pytest.raises(KubestowError, match="there is no Pod shop/other"):
+        what_if(snapshot, changes.DeletePod("shop/other"))
+
+
+@pytest.mark.parametrize(
+    "limits, quota, kept", [({"maxSurge": 1, "maxUnavailable": 0}, "99", 2), ({}, "2", 1)]
+)
+def test_stuck_daemon_set_rollout_keeps_the_same_old_pods(limits, quota, kept, tmp_path):
+    """An unready pod stays until its surge pod is ready, and a rejected pod counts as unavailable."""
+    spec = {"updateStrategy": {"rollingUpdate": limits}}
+    limit = {
+        "apiVersion": "v1",
+        "kind": "ResourceQuota",
+        "metadata": meta("q"),
+        "spec": {"hard": {"cpu": quota}},
+    }
+    objects = [*running(BUILT_IN_KINDS["DaemonSet"], **spec), *NODES, limit]
+    objects[0]["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+    edited = controller("DaemonSet", "9", **spec)
+    patch = {"patch": "ds/web", "with": {"spec": edited["spec"]}}
+    [scenario] = ks.what_if(cluster(*objects), {"changes": [patch]}, workers=1).answer.scenarios
+    assert 2 - len(scenario.removed) == len(pods_after(tmp_path, objects, add=[edited])) == kept
+
+
+def test_node_that_a_new_template_excludes_gets_no_surge_pod(tmp_path):
+    spec = {"updateStrategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    objects = [*NODES, *running(BUILT_IN_KINDS["DaemonSet"], **spec)]
+    edited = controller("DaemonSet", template={"nodeSelector": {ZONE: "y"}}, **spec)
+    [updated] = pods_after(tmp_path, objects, add=[edited])
+    assert (updated.spec.node_name, updated.spec.node_selector) == ("b", {ZONE: "y"})

@@ -1,7 +1,10 @@
 """Study files, and the runs planned from them."""
 
+import json
+
 import orjson
 import pytest
+from support.builders import what_if
 from support.builders.traces import DEPLOYMENT, START, event, openb_tables, pod, write_simkube_trace
 from support.paths import EXTERNAL_DATA
 
@@ -209,6 +212,19 @@ def test_changed_trace_file_changes_only_the_id_of_its_run(study_dir, file, chan
     assert len(before) == len(after) == 2
     assert [k for k in (SIMKUBE_RUN, OPENB_RUN) if before[k] != after[k]] == [changed_run]
     assert "has changed since the study started" in solve_rows(runs[changed_run])[0].error
+
+
+def test_variant_that_edits_a_template_rolls_it_out(study_dir):
+    objects = [
+        what_if.node("a"),
+        what_if.workload("StatefulSet", "web"),
+        what_if.pod("web-0", "a", "StatefulSet/web"),
+    ]
+    edit = {"set": "sts/web", "field": "spec.template.metadata.labels.version", "value": "new"}
+    (study_dir / "web.json").write_text(json.dumps(objects))
+    (study_dir / "edit.json").write_text(json.dumps({"changes": [edit]}))
+    run = plan_runs(study_dir, "{instances: [web.json], variants: [{name: v, changes: [edit.json]}]}")[0]
+    assert solve_rows(run)[0].pending == 1
 
 
 def ids(study_dir, text="{instances: [rounds/a.yaml], variants: [{name: v, changes: [cordon.yaml]}]}"):

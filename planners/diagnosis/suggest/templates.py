@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, is_built_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -25,8 +25,8 @@ class Owner(NamedTuple):
 
 
 def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
-    """Return the pod's topmost workload in the input, such as the Deployment of its ReplicaSet."""
-    top = Owners(snapshot).top(pod)
+    """Return the pod's topmost built-in workload in the input, such as the Deployment of its ReplicaSet."""
+    top = next(filter(is_built_in, reversed(Owners(snapshot).chain(pod))), None)
     return Owner(top, top.spec.template.spec) if top and top.spec.template else None
 
 

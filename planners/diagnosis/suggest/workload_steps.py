@@ -11,7 +11,7 @@ from ....models.inputs.changes import Patch
 from ....models.kubernetes.controllers import DaemonSet, Deployment
 from ....models.kubernetes.kueue import ResourceFlavor
 from ....models.kubernetes.pod import Pod, Toleration
-from ....models.lifecycle.owners import Owners, active_pods, with_spec
+from ....models.lifecycle.owners import Owners, active_pods, is_built_in, with_spec
 from ....models.lifecycle.revisions import up_to_date_pods
 from ....models.lifecycle.rollouts import has_automatic_updates, rollout_limits
 from ..edits import on_pods
@@ -27,7 +27,9 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
     """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
     owners = Owners(inputs.snapshot)
     item = owners.top(inputs.subject.infos[0].pod)
-    if not isinstance(item, Deployment | DaemonSet) or not has_automatic_updates(item):
+    if not isinstance(item, Deployment | DaemonSet) or not (
+        is_built_in(item) and has_automatic_updates(item)
+    ):
         return
     pods = active_pods(inputs.snapshot, item)
     current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
