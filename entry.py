@@ -19,7 +19,7 @@ _INTERRUPTED = 130
 
 def main() -> None:
     """Run as `kubestow`."""
-    _handle_signals()
+    _prepare_process()
     from kubestow.cli import main as command
 
     _run(command)
@@ -27,7 +27,7 @@ def main() -> None:
 
 def plugin() -> None:
     """Run as a plugin of kubectl: `kubectl-kubestow`."""
-    _handle_signals()
+    _prepare_process()
     from kubestow.cli import plugin as command
 
     _run(command)
@@ -35,10 +35,18 @@ def plugin() -> None:
 
 def complete_plugin() -> None:
     """Answer kubectl's completion: `kubectl_complete-kubestow`."""
-    _handle_signals()
+    _prepare_process()
     from kubestow.cli import complete_plugin as command
 
     _run(command)
+
+
+def _prepare_process() -> None:
+    _handle_signals()
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its threads would compete with those of the search
+    # By default, garbage collections take a tenth of the time. The first one waits until after the imports.
+    gc.set_threshold(400_000)
+    gc.callbacks.append(lambda *_: gc.set_threshold(20_000, 10, 20))
 
 
 def _handle_signals() -> None:
@@ -54,7 +62,6 @@ def _run(command: Callable[[], object]) -> None:
     from kubestow.commands.lazy_pandas import defer_pandas
 
     defer_pandas()
-    gc.set_threshold(20_000, 10, 20)  # by default, collections take a tenth of the time on a large cluster
     try:
         if signal.getsignal(signal.SIGINT) is _stop:
             signal.signal(signal.SIGINT, signal.default_int_handler)
