@@ -48,6 +48,8 @@ if TYPE_CHECKING:
 
 _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
+_CASCADE_TIME_FACTOR: Final = 0.75
+"""The time of `cascade_notes`, as a multiple of the time to build and replay the plan."""
 
 
 @with_search_keywords
@@ -97,9 +99,13 @@ def solve(
         require_writable(str(export_model))
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
-    # `follow_up` makes the search leave time for `with_alternative`, the best plan without PDB violations.
+    # `follow_up` makes the search leave time for `with_alternative` and `cascade_notes`.
     solved = solve_round(
-        cluster.snapshot, options, progress, follow_up=sparing_time_factor, **progress_arguments(progress)
+        cluster.snapshot,
+        options,
+        progress,
+        follow_up=lambda indexed: sparing_time_factor(indexed) + _CASCADE_TIME_FACTOR,
+        **progress_arguments(progress),
     )
     if export_model is not None and not solved.plan.stats.interrupted:
         content = exported(solved, options, export_tier, str(export_model))

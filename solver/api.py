@@ -85,7 +85,7 @@ def solve_round(
     like : Cluster, optional
         A cluster with mostly the same pods, whose indexed pod data is reused.
     follow_up : callable, optional
-        Returns the time to reserve for the caller's work on a plan that violates a PDB, as a multiple of the
+        Returns the time to reserve for the caller's work on a plan that evicts pods, as a multiple of the
         time to build and replay it.
     """
     with RoundRun(snapshot, options, watch, waited, after, like, follow_up=follow_up) as round_:

@@ -101,9 +101,10 @@ class Timetable:
         return can_fork and self.output_seconds >= _OVERLAP_SECONDS
 
     def end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
-        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
+        """Return when a plan must be complete. The caller follows up only on one that evicts pods."""
         limit = self.options.time_limit
-        factor = self.follow_up_factor if value is None or value.violates else 0.0
+        evicts = value is None or any(tier.value for tier in value.tiers if tier.name.startswith("evicted"))
+        factor = self.follow_up_factor if evicts else 0.0
         return Deadline(self.start + limit - min(factor * self.output_seconds, _MAX_OPTIONAL_SHARE * limit))
 
     def end_of_bounds(self, value: ObjectiveVector) -> Deadline:
