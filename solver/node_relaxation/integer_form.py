@@ -35,6 +35,12 @@ if TYPE_CHECKING:
 MAX_PAIRS: Final = 40_000
 # Simplex iterations for the first LP.
 _ROOT_ITERATIONS: Final = 100_000
+# Cuts close most of the gap, so many rounds of them precede branching. MIR cuts make a large LP too dense.
+_FOR_SMALL_FORM: Final = "max_cut_rounds_at_level_zero: 30 symmetry_level: 2 cp_model_probing_level: 0"
+_FOR_LARGE_FORM: Final = (
+    "max_cut_rounds_at_level_zero: 10 new_constraints_batch_size: 200 add_mir_cuts: false"
+)
+_LARGE_FORM: Final = 5_000  # columns
 # A row with a larger limit is dropped: the limit is no exact float, and in practice means none.
 _MAX_LIMIT: Final = 2**52
 
@@ -98,9 +104,9 @@ class IntegerForm:
         model.proto.objective.coeffs.extend(self.objective.coefficients)
         parameters = solver.parameters  # all rows are in the LP from the start
         parameters.linearization_level = 2
-        parameters.cp_model_probing_level = 0
         parameters.add_lp_constraints_lazily = False
         parameters.root_lp_iterations = _ROOT_ITERATIONS
+        parameters.merge_text_format(_FOR_LARGE_FORM if len(self.upper) > _LARGE_FORM else _FOR_SMALL_FORM)
         result = cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
         if result.infeasible:
             return cost, None, True

@@ -12,6 +12,7 @@ As for every `Method`, `run` returns whether another turn on the tier may gain. 
 from __future__ import annotations
 
 import math
+from collections import Counter, defaultdict
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 
 # Seconds of a first turn on the integer form, and more for each variable.
 _INTEGER_BUDGET: Final = 1.0
-_BUDGET_PER_VARIABLE: Final = 5e-4
+_BUDGET_PER_VARIABLE: Final = 8e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
 # A dive ignores its turn's deadline, and may take this share of the search's remaining time.
@@ -164,16 +165,20 @@ class IntegerProgram(RelaxedMethod):
 
     def __init__(self, problem: RelaxedProblem, share: float) -> None:
         super().__init__(problem, share)
-        self._searched_tiers: set[int] = set()
+        # By the costs above a tier: its turns, and the seconds of the last one if that did not finish.
+        self._turns: Counter[tuple[int, ...]] = Counter()
+        self._too_short: dict[tuple[int, ...], float] = defaultdict(float)
 
     def applies(self, tier: int) -> bool:
-        """Whether the relaxation has worked on the tier, and its integer form is small."""
+        """Whether the tier has a small integer form, and there is time for a longer turn than the last."""
+        if self.state.deadline.remaining < self._too_short[self.state.costs[:tier]]:
+            return False
         relaxation = self._problem.relaxation(tier)
         return relaxation is not None and relaxation.can_branch(self._problem.costs(tier)[:-1])
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to run on the first open tier, gangs need domains, and the form is small."""
-        if tier in self._searched_tiers or any(self.state.gaps()[:tier]):
+        if self._turns[self.state.costs[:tier]] or any(self.state.gaps()[:tier]):
             return False
         relaxation = self._relaxation(tier)
         has_domains = any(rows.kind == "quorum" for rows in relaxation.program.row_labels)
@@ -188,13 +193,16 @@ class IntegerProgram(RelaxedMethod):
         *given, cost = self._problem.costs(tier)
         plan = self._problem.assignment(tier)
         relaxation = self._relaxation(tier)
+        state, above = self.state, self.state.costs[:tier]
+        seconds = min(max(deadline.remaining, 2 * self._too_short[above]), state.deadline.remaining)
         solver = new_solver(
-            replace(self.state.options, workers=1), min(deadline, self.state.deadline).remaining
+            replace(state.options, workers=1, seed=state.options.seed ^ self._turns[above]), seconds
         )
         solver.parameters.max_deterministic_time = math.inf  # `new_solver` sets this limit for one worker
-        self._searched_tiers.add(tier)
+        self._turns[above] += 1
         with search_lock_released():
             bound, solution, complete = relaxation.branch(given, cost, plan, solver)
+        self._too_short[above] = 0 if complete else seconds
         if bound is not None:
             self._add_bound(tier, given, bound, Source.INTEGER_FORM)
         self._adopt(tier, solution)
