@@ -46,12 +46,13 @@ if TYPE_CHECKING:
     from ..kernel.tables import FloatMatrix, FloatVector, Lists
     from .program import Program
 
-# Penalties of the augmented Lagrangian, relative to a row's dual value: in each form, and for a tier's row.
-_LINEAR_PENALTY: Final = 0.3
-_PATTERN_PENALTY: Final = 0.3
+# Penalties of the augmented Lagrangian, relative to a row's dual value: by default, in dives, and for tiers.
+_PENALTY: Final = 0.3
+_DIVE_PENALTY: Final = 0.8
 _TIER_PENALTY: Final = 20.0
 # Sweeps over the known columns between two rounds of pricing.
 _SWEEPS: Final = 30
+_DIVE_SWEEPS: Final = 12
 # Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
 # A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
@@ -157,7 +158,7 @@ class Master:
             np.diff(program.nodes_by_type.start) if patterns else self.upper[: self._n_pending].copy()
         )
         self.columns = Columns.none()
-        self.rounds = 0
+        self._sweeps, self._penalty = _SWEEPS, _PENALTY
         self.violation = math.inf
         self.knapsack_gap = 0.0
         self._refining_work = 0
@@ -234,13 +235,12 @@ class Master:
         m.multiplier[:] = self.prices
         m.unclipped_dual[:] = self.prices - penalty * self.row_limits
         self._run(tasks.LOAD)
-        self._run(tasks.SWEEP, amount=_SWEEPS)
+        self._run(tasks.SWEEP, amount=self._sweeps)
         self.prices[:] = m.multiplier
         # The linear form's columns for absent pods never age, because pricing cannot generate them.
         permanent = False if self.patterns else columns.pattern[:, PATTERN_VARIABLE] >= program.first_absent
         columns.age[:] = np.where((columns.weight > 0) | permanent, 0, columns.age + 1)
         self._evaluate()
-        self.rounds += 1
         charge(ROUND + _WORK_PER_ENTRY * OPERATION * (len(self.row_limits) + entries + len(tier_program.row)))
 
     def _evaluate(self) -> None:
@@ -333,8 +333,9 @@ class Master:
         other.upper, other.prices, other.free_values = m.upper, m.price, m.value
         return other
 
-    def soften_rows(self) -> None:
-        """Cap the dual values, so that a dive may exceed any row, and the tiers above, at a high price."""
+    def start_dive(self, columns: Columns) -> None:
+        """Add columns, and cap the dual values, so that a dive may exceed any row at a high price."""
+        self.columns, self._sweeps, self._penalty = self.columns.joined(columns), _DIVE_SWEEPS, _DIVE_PENALTY
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
         np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
 
@@ -373,6 +374,10 @@ class Master:
         variables, counts = fixed.pattern[fixed.pattern[:, PATTERN_VARIABLE] < self._n_pending].T
         np.subtract.at(self.upper, variables, counts)
         np.maximum(self.upper, 0, out=self.upper)
+        complete = self.program.first_absent + np.flatnonzero(self.upper[: self._n_pending] == 0)
+        self.upper[complete] = self.free_values[complete] = 0  # these classes have no absent pod
+        free = self._arrays.free_variables
+        self._arrays = self._arrays._replace(free_variables=free[self.upper[free] > 0])
         # Rescale the weights of each block to its remaining nodes. A dive takes 1 off the weight of each
         # pattern that it fixes, so some may be negative.
         weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern
@@ -405,8 +410,7 @@ class Master:
         """
         program = self.program
         norms = self._tier_program.norms  # each row's typical coefficient
-        penalty = (0.5 * norms[self.tier] + self.prices * norms) / norms**2
-        penalty *= _PATTERN_PENALTY if self.patterns else _LINEAR_PENALTY
+        penalty = self._penalty * (0.5 * norms[self.tier] + self.prices * norms) / norms**2
         penalty[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
             np.maximum(self._tier_program.variables_by_tier, 1)
         )

@@ -20,14 +20,14 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
 from .master import DualBound, Master
 from .program import build_program
-from .rounding import DiveStyle, counts_of, dive, from_counts, from_patterns, patterns_to_keep
+from .rounding import DiveResult, DiveStyle, counts_of, dive, from_counts, from_patterns
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -38,7 +38,6 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
-    from .columns import Columns
 
 # Iterations without progress after which the linear form hands over to patterns, and those stop.
 _PATIENCE: Final = 4
@@ -75,24 +74,9 @@ _ITERATIONS_BEFORE_DIVE: Final = 12
 # The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
 # better solution, the same style is repeated.
 _DIVES: Final = (
-    DiveStyle(nodes=250, step=0.2),
-    DiveStyle(nodes=50, step=0.2),
-    DiveStyle(nodes=100_000, step=0.2, reserve=0.5),
-    DiveStyle(nodes=25, step=0.2),
-    DiveStyle(nodes=100, step=0.2, reserve=0.5),
-    DiveStyle(nodes=50, step=0.05),
-    DiveStyle(nodes=100, step=0.07, reserve=0.5),
-    DiveStyle(nodes=30, step=0.03),
-    DiveStyle(nodes=250, step=0.07),
-    DiveStyle(nodes=60, step=0.03, reserve=0.5),
+    *map(DiveStyle, (250, 120, 60, 100_000, 30)),
+    *(DiveStyle(nodes, step=0.08) for nodes in (130, 50, 100, 30, 250)),
 )
-
-
-class _Plateau(NamedTuple):
-    """The patterns from which the next dive starts, and their cost, which equals the plan's."""
-
-    patterns: Columns
-    cost: int
 
 
 @dataclass
@@ -118,7 +102,7 @@ class _TierSearch:
     dives: int = 0
     dived_at: int = 0
     estimate: float = -math.inf
-    plateau: _Plateau | None = None
+    plateau: DiveResult | None = None  # a feasible result of the plan's cost, from which the next dive starts
     for_dives: Master | None = None  # a copy of the pattern form, once that can guide dives
 
     @property
@@ -244,24 +228,22 @@ class NodeRelaxation:
         only equals the plan's cost is where the next dive starts, so that dives do not repeat themselves.
         """
         search = self._searches[len(given)]
-        if search.for_dives is None:  # another thread has just changed the costs above
+        if (master := search.for_dives) is None:  # another thread has just changed the costs above
             return None
-        master = search.for_dives.copy()
         has_improved = cost < search.dived_at
         number = search.dives - 1 if has_improved else search.dives  # repeat a style that succeeded
         search.dives = number + 1
         search.dived_at = cost
-        if (plateau := search.plateau) is None or plateau.cost != cost:
-            plateau = _Plateau(master.patterns_of(*counts_of(self.model, self.program, plan)), cost)
-        style = _DIVES[number % len(_DIVES)]
-        unchanged = patterns_to_keep(master, plateau.patterns, style.nodes, self._random)
-        cutoff = cost + 0.5  # costs are integers, so this allows the plan's cost and no more
-        result = dive(master, unchanged, cutoff, style, self._random, deadline)
+        if (plateau := search.plateau) is None or round(plateau.cost) != cost:
+            start = master.patterns_of(*counts_of(self.model, self.program, plan))
+        else:
+            start = plateau.patterns
+        result = dive(master, start, cost, _DIVES[number % len(_DIVES)], self._random, deadline)
         if result is None:
             return None
         is_cheaper = result.cost <= cost - 0.5
         if result.violation < _TOLERANCE and not is_cheaper:
-            search.plateau = _Plateau(result.patterns, cost)
+            search.plateau = result
             return None
         search.plateau = None
         return from_patterns(self.model, master, result.patterns, plan)

@@ -42,20 +42,20 @@ _DIVE_VIOLATION: Final = 0.1
 _FREE_AT_RANDOM: Final = 0.3
 # Work on one knapsack during a dive.
 _DIVE_EFFORT: Final = 5_000
-# The free nodes at which a dive releases its reserve.
-_LAST_NODES: Final = 10
+# The free nodes of the dives that repair a result, and the share of them that were the last to be fixed.
+_REPAIRS: Final = (40, 40, 80, 40, 40, 120, 40, 40)
+_LAST_FIXED_SHARE: Final = 0.3
+# Local search repairs larger violations, in multiples of the highest dual value of a tier.
+_MAX_REPAIRED: Final = 30
+# The starting weight of a freed pattern, relative to the master's solution for one node.
+_FREED_WEIGHT: Final = 3
 
 
 class DiveStyle(NamedTuple):
-    """A dive frees `nodes` nodes of the plan, and fixes the share `step` of the free nodes in each step.
-
-    The LP spends all the slack of the tiers above, and rounding then tends to exceed them. So a dive may hold
-    back a `reserve` of each such tier's cost, such as half a pod, for its last steps.
-    """
+    """A dive frees `nodes` nodes of the plan, and fixes the share `step` of the free nodes in each step."""
 
     nodes: int
-    step: float
-    reserve: float = 0.0
+    step: float = 0.2
 
 
 class DiveResult(NamedTuple):
@@ -79,32 +79,50 @@ def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tu
 
 def dive(
     master: Master,
-    unchanged: Columns,
-    cutoff: float,
+    plan: Columns,
+    cost: int,
     style: DiveStyle,
     random: np.random.Generator,
     deadline: Deadline,
 ) -> DiveResult | None:
-    """Fix the heaviest patterns for some nodes at a time, generating columns in between.
+    """Dive from a plan's patterns; None if the result would clearly exceed the plan's `cost`.
 
-    The dive changes the master. It starts with the `unchanged` patterns fixed, and returns None once its cost
-    clearly exceeds `cutoff`.
+    The LP spends all the slack of the tiers above, so the last steps often exceed one. If the result is
+    cheaper but violates rows, smaller dives from it therefore lower the sum of its cost and violation.
+    """
+    result = _dive(*_freed(master, plan, style.nodes, 0, random), cost, style.step, random, deadline)
+    repairable = _MAX_REPAIRED * master.prices[1 : master.tier + 1].max()
+    for nodes in _REPAIRS:
+        if result is None or result.cost > cost - 0.5 or deadline.expired:
+            break
+        if not _DIVE_VIOLATION < result.violation < repairable:
+            break
+        start = _freed(master, result.patterns, nodes, int(_LAST_FIXED_SHARE * nodes), random)
+        other = _dive(
+            *start, cost, DiveStyle(nodes).step, random, deadline, result.cost + result.violation / 2
+        )
+        if other and other.cost + other.violation <= result.cost + result.violation + _DIVE_VIOLATION:
+            result = other
+    return result
+
+
+def _dive(
+    master: Master,
+    unchanged: Columns,
+    max_cost: int,
+    step: float,
+    random: np.random.Generator,
+    deadline: Deadline,
+    cutoff: float = np.inf,
+) -> DiveResult | None:
+    """Fix the heaviest patterns step by step; give up if the cost plus half the violation exceeds `cutoff`.
 
     Row t of the master is the cost of tier t, counted from 1. `Master.fix` subtracts what the fixed patterns
     use from `row_limits`, so those hold what is left for the free nodes. The row of the tier being solved
     starts with the limit 0, so its limit becomes minus the cost of the fixed patterns.
     """
-    master.soften_rows()
-    master.fix(unchanged)
     fixed = unchanged
-    with_slack = [tier for tier in range(1, master.tier) if tier not in master.tight_tiers]
-    step = style.step
-    reserve = 0.0
     while nodes := int(master.multiplicity.sum()):  # the free nodes
-        previous_reserve = reserve
-        reserve = style.reserve if nodes > _LAST_NODES else 0.0
-        # Lower the limits of the tiers above by the reserve, in place of the previous step's reserve.
-        master.row_limits[with_slack] += previous_reserve - reserve
         is_first_step = fixed is unchanged
         rounds = 2 * _DIVE_ROUNDS if is_first_step else _DIVE_ROUNDS
         for round_ in range(0 if deadline.expired else rounds):
@@ -115,28 +133,37 @@ def dive(
         master.solve_restricted()
         # The objective covers the free nodes, and subtracting the negative limit adds the fixed ones. The sum
         # may be too high by as much as the violation, since the master is solved only roughly.
-        if master.objective - master.row_limits[master.tier] - master.violation > cutoff:
+        cost = master.objective - master.row_limits[master.tier]
+        if cost - master.violation > max_cost + 0.5 or cost + master.violation / 2 > cutoff:
             return None
         n_whole = int(np.floor(master.columns.weight + _WHOLE_TOLERANCE).sum())
         count = max(1 + int(step * nodes), min(n_whole, int(_WHOLE_STEP * step * nodes)))
-        if deadline.expired:
+        if deadline.expired or (n_whole >= nodes and master.violation < _DIVE_VIOLATION):
             count = nodes
         chosen = _heaviest(master, count, random)
         patterns = master.columns.select(chosen)
         fixed = fixed.joined(patterns)
         np.subtract.at(master.columns.weight, chosen, 1)
         master.fix(patterns)
-    master.row_limits[with_slack] += reserve  # release any reserve that is still held back
     master.solve_restricted()
     return DiveResult(fixed, master.objective - master.row_limits[master.tier], master.violation)
 
 
-def patterns_to_keep(master: Master, plan: Columns, free: int, random: np.random.Generator) -> Columns:
-    """Return a plan's patterns without `free` of them, mostly those that the dual values find wasteful."""
+def _freed(
+    master: Master, plan: Columns, n_free: int, n_last: int, random: np.random.Generator
+) -> tuple[Master, Columns]:
+    """Return a copy of the master, and its fixed patterns: all but the last ones and some wasteful ones."""
     waste = np.maximum(master.reduced_costs(plan), 0)
     # Dividing by exponential variates and sorting draws a weighted sample without replacement.
     scores = (waste / max(waste.mean(), 1e-9) + _FREE_AT_RANDOM) / random.exponential(size=len(waste))
-    return plan.select(np.argsort(-scores)[free:])
+    scores[::-1][:n_last] = np.inf
+    freed, unchanged = map(plan.select, np.split(np.argsort(-scores), [n_free]))
+    # The freed patterns complete the others, which the master's own columns seldom do.
+    freed.weight[:], freed.age[:] = _FREED_WEIGHT * (n_free < len(scores)), 0
+    master = master.copy()
+    master.start_dive(freed)
+    master.fix(unchanged)
+    return master, unchanged
 
 
 def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:

@@ -146,8 +146,8 @@ class Dive(RelaxedMethod):
         return relaxation.can_dive(self._problem.costs(tier)[:-1])
 
     def exclusion_key(self, tier: int) -> Hashable:
-        """Return a new key: each dive has its own copy of the master."""
-        return object()
+        """Let several threads dive, each on its own copy of the master, once a dive has gained."""
+        return object() if self.state.tally(self.name).plans else self
 
     def _solution(self, tier: int) -> Assignment | None:
         *given, cost = self._problem.costs(tier)
