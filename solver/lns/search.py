@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...models.tiers import LEVEL_TIER_PATTERN
 from ..backends import cpsat
 from ..backends.sparse_rows import Sparse
 from ..model.round_model import Completion
@@ -92,8 +91,6 @@ class LargeNeighbourhoodSearch:
         self._protected_costs = np.array(
             [model.cost(name) for name in protected_tiers if name in model.goals]
         )
-        tie_break_tiers = _tie_break_tiers(searched_tiers, protected_tiers)
-        self._tie_break_costs = [model.cost(name) for name in tie_break_tiers if name in model.goals]
         if model.solve_auxiliaries(counts, evictions, searched_tiers, seconds) is not Completion.COMPLETE:
             return False
         self._submodels = model.submodels
@@ -162,7 +159,7 @@ class LargeNeighbourhoodSearch:
 
     def _step(self, nodes: Ints, submodel: Submodel, seconds: float) -> _Step:
         base = self.point[submodel.variables]
-        submodel.set_objective(self._objective(submodel))
+        submodel.set_objective(self._cost)
         # Some steps get no hint, so that they can find another solution of equal cost.
         cpsat.set_hint(submodel.model, base if self._steps % 2 else None)
         solver = self._model.new_solver(min(_STEP_TIME_FACTOR * self._neighbourhoods.step_seconds, seconds))
@@ -170,25 +167,6 @@ class LargeNeighbourhoodSearch:
         solver.parameters.linearization_level = 2  # the strongest LP relaxation
         solver.parameters.random_seed = (self._options.seed + self._steps) % 2**31
         return _Step(nodes, submodel, base, solver)
-
-    def _objective(self, submodel: Submodel) -> Ints:
-        """Return the cost of the tiers being searched, with the tiers below as a tie-break."""
-        if not self._tie_break_costs:
-            return self._cost
-        variables, span = submodel.variables, submodel.high - submodel.low
-        # The last tier has weight 1, the one above it 2, and so on. This only approximates their order;
-        # `_accept` enforces it.
-        tie_break = np.sum(
-            [weight * cost[variables] for weight, cost in enumerate(reversed(self._tie_break_costs), 1)],
-            axis=0,
-        )
-        # The scale puts the searched tiers above any tie-break. The sum must stay exact as a float.
-        scale = int(np.abs(tie_break) @ span) + 1
-        if scale * max(1, int(np.abs(self._cost[variables]) @ submodel.high)) >= 2**53:
-            return self._cost
-        objective = np.zeros_like(self._cost)
-        objective[variables] = scale * self._cost[variables] + tie_break
-        return objective
 
     def variables_to_free(self, nodes: Ints) -> Ints:
         """Return the variables to free: those on `nodes`, then linked auxiliary ones, nearest first.
@@ -237,11 +215,3 @@ def _only_node(groups: Ints, nodes: Ints, n_groups: int) -> Ints:
     np.minimum.at(lowest, groups, nodes)
     np.maximum.at(highest, groups, nodes)
     return np.where(lowest == highest, lowest, -1)
-
-
-def _tie_break_tiers(searched_tiers: Sequence[str], protected_tiers: Sequence[str]) -> list[str]:
-    """Return the protected tiers below the searched ones that belong to a priority level."""
-    if not searched_tiers:
-        return []
-    first_below = protected_tiers.index(searched_tiers[-1]) + 1
-    return [name for name in protected_tiers[first_below:] if LEVEL_TIER_PATTERN.fullmatch(name)]
