@@ -48,8 +48,6 @@ if TYPE_CHECKING:
 
 _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
-_CASCADE_TIME_FACTOR: Final = 0.75
-"""The time of `cascade_notes`, as a multiple of the time to build and replay the plan."""
 
 
 @with_search_keywords
@@ -88,6 +86,7 @@ def solve(
         If the input is invalid or uses an unsupported feature.
     """
     from ..models.output_file import output_file, require_writable
+    from ..planners.apply.unsteered import cascade_time_factor
     from ..solver.api import solve_round
 
     options = replace(search_options(search, one_round=True), certifier=certify)
@@ -104,7 +103,7 @@ def solve(
         cluster.snapshot,
         options,
         progress,
-        follow_up=lambda indexed: sparing_time_factor(indexed) + _CASCADE_TIME_FACTOR,
+        follow_up=lambda indexed: sparing_time_factor(indexed) + cascade_time_factor(indexed),
         **progress_arguments(progress),
     )
     if export_model is not None and not solved.plan.stats.interrupted:

@@ -31,6 +31,7 @@ from ..disruption.moves.replay import changes_of
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
+    from ...framework.index.cluster import Cluster
     from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...solver.plans.outcome import SolvedRound
@@ -104,6 +105,13 @@ def describe_deviation(
                             f"puts {key} on {cluster.node_names[actual_node]}, not {cluster.node_names[node]}"
                         )
     return ""
+
+
+def cascade_time_factor(cluster: Cluster) -> float:
+    """Return the time to reserve for `cascade_notes`, as a multiple of the time to build a plan."""
+    lowest = min((pod.priority for pod in cluster.pods), default=0)
+    highest = max((cluster.pods[i].priority for i in cluster.pending), default=lowest)
+    return 0.75 if any(lowest < cluster.pods[i].priority < highest for i in cluster.bound) else 0.0
 
 
 def cascade_notes(solved: SolvedRound) -> tuple[str, ...]:

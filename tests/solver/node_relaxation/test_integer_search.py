@@ -1,6 +1,7 @@
 """The searches on the integer form, mostly on racks that hold one and a half gangs each."""
 
 from functools import partial
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -15,7 +16,8 @@ from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.outcome import Outcome
-from kubestow.solver.work import metering
+from kubestow.solver.search.relaxation_methods import IntegerProgram
+from kubestow.solver.work import charge, metering
 
 NODES_PER_RACK = 3
 RACKS = cluster(
@@ -75,3 +77,21 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(zone_cpu
     # No zone can exceed the smallest by more than the skew.
     placeable = sum(min(cpu, min(zone_cpus) + max_skew) for cpu in zone_cpus)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)
+
+
+def test_unfinished_turns_double_their_time_and_stop_when_less_is_left():
+    turns = []
+
+    def branch(_given, _cost, _plan, solver):
+        turns.append((solver.parameters.max_time_in_seconds, solver.parameters.random_seed))
+        charge(turns[-1][0])
+        return None, None, False
+
+    with metering():
+        problem = Mock(state=Mock(costs=(1,), options=SolveOptions(), deadline=Deadline.after(10)))
+        problem.costs.return_value = (1,)
+        problem.relaxation.return_value.branch = branch
+        method = IntegerProgram(problem, share=1)
+        while method.applies(0):
+            method.run(0, Deadline.after(1))
+    assert [(round(seconds), seed) for seconds, seed in turns] == [(1, 0), (2, 1), (4, 2)]
