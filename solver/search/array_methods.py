@@ -46,11 +46,11 @@ class LocalSearchMethod(Method):
         super().__init__(state)
         self._arrays = arrays
         self.unavailable = False  # whether the kernel or the array model will never be there
-        self._stalled: set[int] = set()  # the tiers whose last turn gained nothing
+        self._stalled: dict[int, bool] = {}  # by tier: whether its last turn gained nothing
 
     def exclusion_key(self, tier: int) -> Hashable:
         """Let several threads search a tier only once it has stalled: a gain of one discards the others'."""
-        return object() if tier in self._stalled else (self, tier)
+        return object() if self._stalled.get(tier) else (self, tier)
 
     def applies(self, tier: int) -> bool:
         """Whether the array model has the tier, and the kernel is loaded or worth trying to load."""
@@ -61,8 +61,11 @@ class LocalSearchMethod(Method):
         return tier < self._arrays.n_tiers and not self.unavailable and not is_compiling()
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has yet to start."""
-        return not self._arrays.has_constructed
+        """Whether it has yet to start, or to search the first open tier now that this has dual values."""
+        arrays, is_new = self._arrays, tier not in self._stalled and not any(self.state.gaps()[:tier])
+        if is_new and arrays.relaxation is not None:
+            return arrays.relaxation.has_first_bound(arrays.array_costs(self.state.costs[:tier]))
+        return not arrays.has_constructed
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -82,7 +85,7 @@ class LocalSearchMethod(Method):
             elif not local.improvements:  # otherwise another thread has built one
                 improved = local.construct(hint=None, deadline=deadline)
         self._arrays.has_constructed = True
-        self._stalled = self._stalled - {tier} if improved else self._stalled | {tier}
+        self._stalled[tier] = not improved
         self.state.record_improvement(improved)
         return local.best is not None
 

@@ -47,7 +47,7 @@ class RelaxedMethod(Method):
 
     def __init__(self, problem: RelaxedProblem, share: float) -> None:
         super().__init__(problem.state)
-        self._problem, self.time_weight = problem, share
+        self._problem, self.time_weight, self._share = problem, share, share
 
     def first_budget(self, tier: int) -> float:
         """Return a time that grows with the round."""
@@ -131,12 +131,12 @@ class Dive(RelaxedMethod):
             self._adopt(tier, self._solution(tier))
             costs = state.refresh_costs()  # a solution that the filters reject is no gain
             has_gained = costs[tier] < lowest_cost
-            if costs[:tier] != costs_above or (not has_gained and deadline.expired):
-                break
-            is_closed = state.gaps()[tier] == 0
-            if is_closed or not self.applies(tier):
+            is_open = costs[:tier] == costs_above and state.gaps()[tier] > 0
+            if not is_open or not self.applies(tier) or (not has_gained and deadline.expired):
                 break
             lowest_cost = min(lowest_cost, costs[tier])
+        # If nodes hold many small pods, dives never gain, and local search needs the time.
+        self.time_weight = self._share / (1 if state.turn.plans or state.tally(self.name).plans else 3)
         return True
 
     def applies(self, tier: int) -> bool:
