@@ -128,8 +128,8 @@ def comparison_conclusion(comparison: Comparison) -> str:
         stranded_count = count(tier.optimal - tier.greedy, "pod")
         return f"Greedy strands {stranded_count} of priority {priority} that can run{pods}."
     if kind == "violations":
-        evictions = count(tier.greedy, "eviction")
-        return f"Greedy violates PDBs with {evictions} for priority {priority}; {_sufficient_count(tier)}."
+        victims = f"{count(tier.greedy, 'pod')} that no pending priority below {priority} may preempt"
+        return f"Greedy violates PDBs to evict {victims}; {_sufficient_count(tier)}."
     return (
         f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim_priority}; {_sufficient_count(tier)}."
     )

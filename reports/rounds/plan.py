@@ -114,7 +114,7 @@ def without_violations_lines(plan: Plan) -> list[str]:
         violates = plan.scheduler == "optimal" and any(eviction.violates for eviction in plan.evictions)
         return ["For the best plan without PDB violations, add --max-violations 0."] if violates else []
     best = "the best plan" if alternative.proven else "a plan"
-    caveat = "" if alternative.proven else "; a search with that option may do better"
+    caveat = "" if alternative.proven else "; that is an estimate, and a search may lose far fewer"
     difference = ""
     if match := LEVEL_TIER_PATTERN.fullmatch(alternative.first_difference or ""):
         _kind, priority, _victim_priority = match.groups()

@@ -94,7 +94,8 @@ def test_comparison_report_matches_expected_text():
     "first, sentence",
     [
         (tier("violations[priority=7]", 0, 2, "min"),
-         "Greedy violates PDBs with 2 evictions for priority 7; none is needed."),
+         "Greedy violates PDBs to evict 2 pods that no pending priority below 7 may preempt; "
+         "none is needed."),
         (tier("evicted[priority=7,victim=-5]", 1, 3, "min"),
          "Greedy evicts 3 pods of priority -5; 1 is enough."),
         (tier("evicted[priority=7,victim=0]", 2, 3, "min"),
