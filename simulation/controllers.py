@@ -1,7 +1,7 @@
 """Simulate the workload controllers, by the rules in `models.lifecycle`.
 
 Each workload is reconciled once for all changes at the same instant. So that a run is repeatable, a pod's
-name is its owner's name with a counter that is never reused, or with its ordinal in a StatefulSet.
+name is its owner's name with a counter that is never reused, or with its ordinal or completion index.
 
 A `WorkloadKey` is the pair of a workload's kind and its `namespace/name`.
 
@@ -209,7 +209,7 @@ class Controllers:
             if isinstance(item, StatefulSet):
                 name, template = f"{item.name}-{place}", self._ordinal_template(item, int(place))
             else:
-                name, template = owned.next_name(item), None
+                name, template = owned.next_name(item, place if isinstance(item, Job) else ""), None
                 owned.earlier_templates.pop(f"{item.namespace}/{name}", None)
             if not owned.create(item, template_for(item, place, template), name):
                 self._world.agenda.once(self._retry, self._world.delays.retry)

@@ -101,11 +101,12 @@ class OwnedPods:
             self._world.record.note(f"{kind} {name} is not in the input: its pods {fate}")
         return []
 
-    def next_name(self, item: KubeObject) -> str:
-        """Return a pod's name: the workload's and a number that was never used before."""
-        key = (item.kind, item.key)
+    def next_name(self, item: KubeObject, index: str = "") -> str:
+        """Return an unused pod name: the workload's and a counter, or a Job's `index` and then any retry."""
+        key = (item.kind, f"{item.key}/{index}" if index else item.key)
         while True:
-            name = f"{item.name}-{self._next_number[key]}"
+            number = self._next_number[key]
+            name = f"{item.name}-{index}-{number}" if index and number else f"{item.name}-{index or number}"
             self._next_number[key] += 1
             if self._world.pod(f"{item.namespace}/{name}") is None:
                 return name

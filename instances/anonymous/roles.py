@@ -118,6 +118,7 @@ _ROLES: Final = {
     "DeploymentStrategy": "type=enum",
     "RollingUpdate": "maxSurge=enum maxUnavailable=enum",
     "JobSpec": "managedBy=enum completionMode=enum podReplacementPolicy=enum",
+    "JobStatus": "completedIndexes=indexes failedIndexes=indexes",
     "PodFailureRule": "action=enum",
     "PodConditionPattern": "type=condition status=enum",
     # admission

@@ -50,6 +50,7 @@ from ...models.kubernetes.requests import is_extended_resource
 from ...models.kubernetes.volcano import PREEMPTABLE, PREEMPTABLE_VALUES, RegexMatch
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
 from ...models.lifecycle.admission_plugins import parse_node_selector
+from ...models.lifecycle.jobs import INDEX_INTERVAL
 from ..parsing.field_pruning import saved_annotations
 from . import public
 from .cel import CelSelector
@@ -136,6 +137,7 @@ class StringRewriter:
             "enum": lambda text: (
                 text if re.fullmatch(public.API_VALUES, text) else self._pseudonym("kind", text)
             ),
+            "indexes": lambda text: ",".join(filter(INDEX_INTERVAL.fullmatch, text.split(","))),
             "resource_domain": self._resource_domain,
             "release": lambda text: f"v1.{minor}" if (minor := minor_of(text)) else "",
             "node_pattern": self._node_pattern,

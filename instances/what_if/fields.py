@@ -23,7 +23,9 @@ from ...models.lifecycle.owners import as_pod_owner
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
+from ..size_limits import desired_pods
 from .references import find, with_object
+from .workloads import resized
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -171,9 +173,12 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
     elif new == old:
         notes.append(f"{title(old)}: the change does not affect scheduling")
-    return replace(
+    changed = replace(
         changed, snapshot=with_object(changed.snapshot, old, new), notes=tuple(dict.fromkeys(notes))
     )
+    if owner and (edited := as_pod_owner(new, kinds)) and desired_pods(edited) != desired_pods(owner):
+        return resized(changed, edited, desired_pods(edited))
+    return changed
 
 
 def _template(raw: Mapping[str, Any]) -> Any:

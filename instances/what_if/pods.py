@@ -15,8 +15,10 @@ from ...models.lifecycle.deletions import Deletions
 from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.owners import Owners, owner_key, with_status
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
+from ...models.lifecycle.scaling import place_of
 from ..parsing.objects import first_few
 from .references import find
+from .workloads import with_missing_pods
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -62,7 +64,11 @@ def delete_and_recreate_pods(
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
     gone = fates.keys() - recreated.keys()
     failed = {owner_key(pod) for pod in pods if pod.key in effects.ended}
-    jobs = (_with_failures(job, deletions.failures[job.key], failed) for job in before.jobs)
+    indexes: dict[str, list[str]] = {job.key: [] for job in before.jobs}  # those that fail
+    for pod in pods:
+        if pod.key in effects.failed_indexes and (job := owners.of(pod)) and place_of(job, pod):
+            indexes[job.key].append(place_of(job, pod))
+    jobs = [_with_failures(job, deletions.failures[job.key], indexes[job.key], failed) for job in before.jobs]
     snapshot = replace(without_pods(before, gone, recreated), jobs=tuple(jobs))
     notes = [
         f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
@@ -70,7 +76,7 @@ def delete_and_recreate_pods(
     ]
     if restarted := others & recreated.keys():
         notes.append(f"these pods restart with their group: {first_few(sorted(restarted))}")
-    return replace(
+    changed = replace(
         changed,
         snapshot=replace(snapshot, pods=tuple(_not_nominated(pod, failed_nodes) for pod in snapshot.pods)),
         new_pods=tuple(key for key in changed.new_pods if key not in gone),
@@ -83,12 +89,18 @@ def delete_and_recreate_pods(
         removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
         notes=(*changed.notes, *notes),
     )
+    next_indexes = [(job, len(indexes[job.key])) for job in jobs if indexes[job.key]]
+    return with_missing_pods(changed, next_indexes) if next_indexes else changed
 
 
-def _with_failures(job: Job, failures: int, failed_jobs: Collection[tuple[str, str]]) -> Job:
+def _with_failures(
+    job: Job, failures: int, indexes: list[str], failed_jobs: Collection[tuple[str, str]]
+) -> Job:
     """Record deletions in a Job's status, where later changes see them."""
     if (job.kind, job.key) in failed_jobs:
         return with_status(job, conditions=(Condition(type="Failed", status="True"),))
+    if indexes:
+        job = with_status(job, failed_indexes=",".join(filter(None, (job.status.failed_indexes, *indexes))))
     return with_status(job, failed=job.status.failed + failures) if failures else job
 
 

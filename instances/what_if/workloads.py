@@ -9,6 +9,7 @@ Source: kubernetes pkg/controller/{replicaset,statefulset,job}.
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
@@ -31,44 +32,49 @@ from ..size_limits import MAX_PODS
 from .references import find, with_object
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ...models.inputs.changes import ChangedCluster, ScaleWorkload
-    from ...models.snapshot import Snapshot
 
 
 def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     """Set a workload's replicas, or a Job's parallelism."""
-    snapshot = changed.snapshot
-    if not 0 <= change.replicas <= MAX_PODS:
-        raise KubestowError(
-            f"cannot scale to {change.replicas} replicas; the count must be from 0 to {MAX_PODS}"
-        )
-    owners = Owners(snapshot)
-    old = find(snapshot, change.workload, owners.kinds.scalable_kinds())
-    if parent := owners.of(old):
-        raise KubestowError(f"{title(old)} is managed by {title(parent)}; scale that instead")
+    kinds = Owners(changed.snapshot).kinds
+    old = find(changed.snapshot, change.workload, kinds.scalable_kinds())
     scaled = with_replicas(old, change.replicas)
-    if (new := as_pod_owner(scaled, owners.kinds)) is None:
+    if (new := as_pod_owner(scaled, kinds)) is None:
         raise KubestowError(f"{title(old)} has no pod template")
-    snapshot = with_object(snapshot, old, scaled)
-    surplus = dict.fromkeys(pod.key for pod in surplus_pods(new, active_pods(snapshot, new)))
-    snapshot = without_pods(snapshot, surplus, ())
-    existing = len(snapshot.pods)
-    snapshot, notes = _with_missing_pods(snapshot, new)
-    created = [pod.key for pod in snapshot.pods[existing:]]
-    return replace(
-        changed,
-        snapshot=snapshot,
-        notes=(*changed.notes, *notes),
-        removed=(*changed.removed, *surplus),
-        new_pods=(*(key for key in changed.new_pods if key not in surplus), *created),
-        recreated={key: node for key, node in changed.recreated.items() if key not in surplus},
+    return resized(
+        replace(changed, snapshot=with_object(changed.snapshot, old, scaled)), new, change.replicas
     )
 
 
-def _with_missing_pods(snapshot: Snapshot, item: PodOwner) -> tuple[Snapshot, list[str]]:
-    """Create a workload's missing pods; return the snapshot and admission's rejections."""
-    expander = Expander(Owners(snapshot), snapshot.pods)
-    objects = list(expander.new_objects(item, list(expander.vacancies(item))))
-    sets = (*snapshot.replica_sets, *(each for each in objects if isinstance(each, ReplicaSet)))
-    pods = (with_metadata(each, creation_timestamp=snapshot.now) for each in objects if isinstance(each, Pod))
-    return with_new_pods(replace(snapshot, replica_sets=sets), pods)
+def resized(changed: ChangedCluster, item: PodOwner, replicas: int) -> ChangedCluster:
+    """Delete and create the pods of a workload whose count has been set to `replicas`."""
+    if not 0 <= replicas <= MAX_PODS:
+        raise KubestowError(f"cannot scale to {replicas} replicas; the count must be from 0 to {MAX_PODS}")
+    if parent := Owners(changed.snapshot).of(item):
+        raise KubestowError(f"{title(item)} is managed by {title(parent)}; scale that instead")
+    surplus = dict.fromkeys(pod.key for pod in surplus_pods(item, active_pods(changed.snapshot, item)))
+    changed = replace(
+        changed,
+        snapshot=without_pods(changed.snapshot, surplus, ()),
+        removed=(*changed.removed, *surplus),
+        new_pods=tuple(key for key in changed.new_pods if key not in surplus),
+        recreated={key: node for key, node in changed.recreated.items() if key not in surplus},
+    )
+    return with_missing_pods(changed, [(item, MAX_PODS)])
+
+
+def with_missing_pods(changed: ChangedCluster, limits: Iterable[tuple[PodOwner, int]]) -> ChangedCluster:
+    """Create the missing pods of some workloads, up to a limit for each, and note admission's rejections."""
+    before = changed.snapshot
+    expander = Expander(Owners(before), before.pods)
+    objects: list[Pod | ReplicaSet] = []
+    for item, limit in limits:
+        objects += expander.new_objects(item, list(islice(expander.vacancies(item), limit)))
+    sets = (*before.replica_sets, *(each for each in objects if isinstance(each, ReplicaSet)))
+    pods = (with_metadata(each, creation_timestamp=before.now) for each in objects if isinstance(each, Pod))
+    after, notes = with_new_pods(replace(before, replica_sets=sets), pods)
+    new_pods = (*changed.new_pods, *(pod.key for pod in after.pods[len(before.pods) :]))
+    return replace(changed, snapshot=after, notes=(*changed.notes, *notes), new_pods=new_pods)

@@ -201,11 +201,13 @@ class JobSpec(KubeModel):
 
 
 class JobStatus(KubeModel):
-    """The progress of a Job."""
+    """The progress of a Job. Indexes are listed as in `1,3-5`."""
 
     active: Int32 = 0
     succeeded: Int32 = 0
     failed: Int32 = 0
+    completed_indexes: str | None = None
+    failed_indexes: str | None = None
     conditions: tuple[Condition, ...] = ()
 
 

@@ -60,9 +60,7 @@ _UNREAD: Final = {
     "JobSpec": (
         "activeDeadlineSeconds manualSelector maxFailedIndexes successPolicy ttlSecondsAfterFinished"
     ),
-    "JobStatus": (
-        "completedIndexes completionTime failedIndexes ready startTime terminating uncountedTerminatedPods"
-    ),
+    "JobStatus": "completionTime ready startTime terminating uncountedTerminatedPods",
     "KubeSchedulerConfiguration": (
         "clientConnection delayCacheUntilActive enableContentionProfiling enableProfiling extenders "
         "healthzBindAddress leaderElection metadata metricsBindAddress"

@@ -5,8 +5,9 @@ Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go)
 
 from __future__ import annotations
 
+import re
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from ..kubernetes.annotations import INDEX_FAILURES
@@ -15,6 +16,7 @@ from ..kubernetes.label_selectors import int64
 from ..kubernetes.pod import Pod
 from .owners import Owners
 
+INDEX_INTERVAL: Final = re.compile(r"([0-9]{1,18})(?:-([0-9]{1,18}))?")
 _DEFAULT_BACKOFF_LIMIT: Final = 6
 _KILLED: Final = (137, 143)  # exit codes after SIGKILL and SIGTERM
 # The conditions after which a Job starts no pod. The last two hold while its remaining pods terminate.
@@ -95,6 +97,20 @@ def desired_pods(job: Job, succeeded: int, active: int) -> int:
         return min(active, parallelism) if succeeded else parallelism
     completions = 1 if spec.completions is None else spec.completions
     return min(parallelism, max(completions - succeeded, 0))
+
+
+def unfinished_indexes(job: Job) -> Iterator[int]:
+    """Yield the indexes that a Job's status lists neither as completed nor as failed, in order.
+
+    Like the controller, this ignores a malformed interval.
+    """
+    parts = f"{job.status.completed_indexes or ''},{job.status.failed_indexes or ''}".split(",")
+    matches = map(INDEX_INTERVAL.fullmatch, parts)
+    start, end = 0, job.spec.completions or 0
+    for first, last in sorted((int(match[1]), int(match[2] or match[1])) for match in matches if match):
+        yield from range(start, min(first, end))
+        start = max(start, first, last + 1)
+    yield from range(start, end)
 
 
 def job_labels(job: Job) -> dict[str, str]:

@@ -17,7 +17,7 @@ from ..kubernetes.node import Node
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import target_node
-from .jobs import desired_pods, job_labels, starts_pods
+from .jobs import desired_pods, job_labels, starts_pods, unfinished_indexes
 from .owners import Owners, PodOwner, with_metadata
 from .surplus import deletion_rank, ordinal_of, ordinals_of
 
@@ -80,7 +80,7 @@ class Vacancies:
     ) -> Iterator[str]:
         """Yield the place of each pod that a workload with `pods` lacks.
 
-        A DaemonSet considers `nodes`. `done` are a Job's finished indexes whose pods no longer exist.
+        A DaemonSet considers `nodes`. `done` are a Job's finished indexes that its status does not list.
         """
         if isinstance(item, StatefulSet):
             return (str(k) for k in ordinals_of(item) if f"{item.key}-{k}" not in self.pod_keys)
@@ -99,5 +99,5 @@ class Vacancies:
         if item.spec.completion_mode != "Indexed":
             return repeat("", missing)
         used = {place_of(item, pod) for pod in (*succeeded, *counted)}
-        indexes = map(str, range(item.spec.completions or 0))
+        indexes = map(str, unfinished_indexes(item))
         return islice((index for index in indexes if index not in used and index not in done), missing)

@@ -16,6 +16,7 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.errors import InputError, KubestowError
 from kubestow.models.inputs import changes
 from kubestow.models.inputs.scenario import SECOND, Delete, Drain, Put, Scale, Scenario, TimedEvent, Zone
+from kubestow.models.kubernetes.annotations import COMPLETION_INDEX
 from kubestow.models.kubernetes.kueue import ResourceFlavorSpec
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.kubernetes.workload_kinds import (
@@ -372,8 +373,8 @@ def test_anonymous_pods_still_name_their_missing_workload(row):
     assert "web" not in key
 
 
-def job(**spec):
-    objects = running(BUILT_IN_KINDS["Job"], completions=2, completionMode="Indexed", **spec)
+def job(completions=2, **spec):
+    objects = running(BUILT_IN_KINDS["Job"], completions=completions, completionMode="Indexed", **spec)
     index = "batch.kubernetes.io/job-completion-index"
     return [*(with_metadata(objects[k], "annotations", {index: str(k)}) for k in range(2)), objects[2]]
 
@@ -505,3 +506,54 @@ def test_node_that_a_new_template_excludes_gets_no_surge_pod(tmp_path):
     edited = controller("DaemonSet", template={"nodeSelector": {ZONE: "y"}}, **spec)
     [updated] = pods_after(tmp_path, objects, add=[edited])
     assert (updated.spec.node_name, updated.spec.node_selector) == ("b", {ZONE: "y"})
+
+
+def active_indexes(pods):
+    return {
+        item.name: int(item.metadata.annotations[COMPLETION_INDEX])
+        for item in pods
+        if not item.is_terminating
+    }
+
+
+@pytest.mark.parametrize(
+    "status, expected",
+    [
+        ({"completedIndexes": "0,2"}, [1, 3]),
+        ({"completedIndexes": "1-2,5", "failedIndexes": "0,4"}, [3, 6]),
+        ({"completedIndexes": "0-999999998,2000000000"}, [999999999]),
+        ({"completedIndexes": "0,secret", "failedIndexes": ""}, [1, 2]),
+    ],
+)
+def test_finished_indexes_do_not_start_again(status, expected):
+    snapshot = cluster(*NODES, job(10**9)[2] | {"status": status})
+    objects = [*NODES, snapshot.jobs[0].to_manifest()]
+    anonymised = list(anonymous(objects, Anonymiser()))
+    assert "secret" not in json.dumps(anonymised)
+    for pods in (
+        cluster(*objects, expand=True).pods,
+        cluster(*anonymised, expand=True).pods,
+        simulate(snapshot, Put(())).simulation.world.objects.all(Pod),
+    ):
+        assert sorted(active_indexes(pods).values()) == expected
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_next_index_starts_after_a_failed_one(way):
+    snapshot = cluster(*NODES, *job(4, backoffLimitPerIndex=0))
+    changed, run = what_if(snapshot, WAYS[way][0]), simulate(snapshot, WAYS[way][1])
+    assert changed.new_pods == ("shop/web-2",)
+    for pods in (changed.snapshot.pods, run.simulation.world.objects.all(Pod)):
+        assert active_indexes(pods) == {"web-1": 1, "web-2": 2}
+
+
+@pytest.mark.parametrize("size", [0, 1, 3])
+@pytest.mark.parametrize("name", [*SCALABLE_KINDS, *HERDS])
+def test_editing_the_count_scales(name, size):
+    objects = herd_objects(HERDS[name]) if name in HERDS else [*NODES, *running(BUILT_IN_KINDS[name])]
+    kind, snapshot = "Herd" if name in HERDS else name, cluster(*objects)
+    field = {"Herd": "size", "Job": "parallelism"}.get(kind, "replicas")
+    edited = what_if(snapshot, changes.SetField(f"{kind}/web", f"spec.{field}", size))
+    assert len(edited.snapshot.pods) == size
+    assert not edited.rollouts
+    assert edited.snapshot.pods == what_if(snapshot, changes.ScaleWorkload(f"{kind}/web", size)).snapshot.pods
