@@ -49,6 +49,8 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
         with_reachability(node, reachable=False) if node.name in names else node for node in before.nodes
     )
     notes = [f"unreachable nodes stay and count as spread domains: {first_few(list(names))}"]
+    if bound := [pod.key for pod in affected if _never_evicted(pod)]:
+        notes.append(f"never evicted, so still bound but not ready: {first_few(bound)}")
     if blocking:
         notes.append(
             f"Terminating, and not replaced until the node is back or deleted: {first_few(blocking)}"

@@ -18,6 +18,7 @@ from ...instances.what_if.apply import apply_changes
 from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
 from ...models.lifecycle.budget_status import with_recounted_budgets
+from ...models.lifecycle.daemons import belongs_to_node
 from ...models.lifecycle.pod_factory import after_failed_attempt
 from ...models.progress import ignore_progress
 from ...models.results.what_if import (
@@ -320,7 +321,13 @@ def _changed_pods(
     evicted_before = {item.pod for item in plan_before.evictions}
     evicted_after = {item.pod for item in plan_after.evictions}
     lost, removed, created = set(changed.lost), set(changed.removed), set(changed.new_pods)
-    for pod in sorted((nodes_before.keys() | nodes_after.keys()) - new_daemons):
+    unreachable = set(changed.unreachable)
+    still_bound = {
+        item.key
+        for item in snapshot_after.pods
+        if item.spec.node_name in unreachable and belongs_to_node(item)
+    }
+    for pod in sorted((nodes_before.keys() | nodes_after.keys()) - new_daemons - still_bound):
         old_node, new_node = nodes_before.get(pod), nodes_after.get(pod)
         fate: Fate
         if pod in lost:

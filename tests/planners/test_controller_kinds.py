@@ -318,7 +318,16 @@ def test_new_kind_works_in_suggest_and_fit(name):
     assert ks.fit(cluster(*objects), "herd/web", workers=1).to_dict()["optimal"]["copies"] == 6
     too_large = cluster(*objects[:3], herd("5"), expand=True)
     [answer] = ks.suggest(too_large, "herd/web", workers=1).answer.answers
-    assert "Herd/web" in " ".join(answer.suggestions[0].kubectl)
+    commands = " ".join(answer.suggestions[0].kubectl)
+    assert "kubectl patch herd.example.com web -n shop --type=json" in commands
+    assert '"/spec/member/spec/containers/0/resources/requests"' in commands
+    selective = herd()
+    selective["spec"]["member"]["spec"]["nodeSelector"] = {"disk": "x"}
+    [answer] = ks.suggest(cluster(*objects[:3], selective, expand=True), "herd/web", workers=1).answer.answers
+    assert answer.suggestions[0].kubectl[0] == (
+        "kubectl patch herd.example.com web -n shop --type=merge "
+        """-p '{"spec":{"member":{"spec":{"nodeSelector":{"disk":null}}}}}'"""
+    )
 
 
 @pytest.mark.parametrize(
@@ -557,3 +566,23 @@ def test_editing_the_count_scales(name, size):
     assert len(edited.snapshot.pods) == size
     assert not edited.rollouts
     assert edited.snapshot.pods == what_if(snapshot, changes.ScaleWorkload(f"{kind}/web", size)).snapshot.pods
+
+
+@pytest.mark.parametrize("expand", [True, False])
+@pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet", "Herd"])
+def test_drain_is_conditional_if_a_missing_replica_opens_the_pdb(kind, expand):
+    objects = herd_objects(HERDS["rolling"]) if kind == "Herd" else [*NODES, *running(BUILT_IN_KINDS[kind])]
+    objects = [item for item in objects if item["metadata"]["name"] != "web-1"]
+    snapshot = cluster(*objects, budget(selector={}, maxUnavailable=1), expand=expand)
+    assert simulate(snapshot, Drain("a")).of("PodEvicted", pod="shop/web-0")
+    report = str(ks.drain(snapshot, ["a"], workers=1))
+    assert "conditional: impossible unless more pods of PDB" in report
+    assert "proven" not in report
+
+
+def test_daemon_pod_stays_bound_in_an_outage():
+    snapshot = cluster(*NODES, *running(BUILT_IN_KINDS["DaemonSet"]))
+    [scenario] = ks.what_if(snapshot, {"changes": [{"outage": "x"}]}, workers=1).answer.scenarios
+    assert not scenario.pods
+    assert "never evicted, so still bound but not ready: shop/web-0" in scenario.notes
+    assert not simulate(snapshot, Zone(ZONE, "x", unreachable=True)).of("PodGivenUp")

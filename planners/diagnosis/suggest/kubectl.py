@@ -22,7 +22,7 @@ from ....models.kubernetes.annotations import NEEDS_ADMISSION
 from ....models.kubernetes.controllers import Deployment, Job
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from .change_sets import difference
-from .templates import owner_of, patch_for_template, without_derived_terms
+from .templates import Owner, custom_owner_of, owner_of, patch_for_template, without_derived_terms
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -238,13 +238,14 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         # Admission derives these from the class, and rejects other values.
         patch |= {"priority": None, "preemptionPolicy": None}
     requests = [
-        f"-c {_name(container)} --requests={quote(amounts)}"
+        f"-c {_name(container)} --requests=" + quote(",".join(map("=".join, amounts.items())))
         for container, amounts in _changed_requests(pod, spec_patch)
     ]
     stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
     controller = pod.metadata.controller  # a reference, whose object need not be in the input
-    owner = owner_of(snapshot, pod)  # the topmost workload that is in the input, with its pod template
-    has_mutable_template = (
+    custom = custom_owner_of(snapshot, pod)
+    owner = custom or owner_of(snapshot, pod)  # the topmost workload that is in the input
+    has_mutable_template = custom or (
         owner is not None and BUILT_IN_KINDS[owner.workload.kind].template_edit != "rejected"
     )
     only_adds_tolerations = patch.keys() == {"tolerations"} and not requests
@@ -257,7 +258,10 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         # The template lacks what admission added to the pod, so its lists get only the items that change.
         template_spec = owner.spec.to_manifest()
         template_patch = patch_for_template(patch, without_derived_terms(stored_spec), template_spec)
-        yield from _workload_lines(owner.workload, pod, template_patch, requests)
+        if custom:
+            yield from _custom_lines(custom, pod, template_patch, dict(_changed_requests(pod, spec_patch)))
+        else:
+            yield from _workload_lines(owner.workload, pod, template_patch, requests)
     elif controller:
         workload = _escape(f"{controller.kind}/{controller.name}")
         comment = " ".join([f"# change the pod template of {workload}:", *requests])
@@ -324,6 +328,32 @@ def _workload_lines(
         yield f"kubectl rollout resume {target}"
 
 
+def _custom_lines(
+    owner: Owner, pod: Pod, patch: Mapping[str, Any], requests: Mapping[str, dict[str, str]]
+) -> Iterator[str]:
+    """Yield the commands that patch a custom workload's template, which `kubectl set` does not support."""
+    item, path = owner.workload, (*owner.path, "spec")
+    kind = _name(f"{item.kind.lower()}.{item.api_version.partition('/')[0]}")
+    target = f"{kind} {_name(item.name)} -n {_name(item.namespace)}"
+    if patch:
+        for key in reversed(path):
+            patch = {key: patch}
+        yield from _patch(target, patch)
+    for field in _CONTAINERS:
+        for k, container in enumerate(owner.spec.to_manifest().get(field, ())):
+            if amounts := requests.get(container["name"]):
+                start, resources = "/".join(("", *path, field, str(k))), container.get("resources", {})
+                value = resources | {"requests": resources.get("requests", {}) | amounts}
+                operations = [
+                    {"op": "test", "path": f"{start}/name", "value": container["name"]},
+                    {"op": "add", "path": f"{start}/resources/requests", "value": value["requests"]}
+                    if any(resources.values())
+                    else {"op": "add", "path": f"{start}/resources", "value": value},
+                ]
+                yield from _patch(target, operations, "json")
+    yield f"# delete pod {_name(pod.name)} if {_name(item.kind)}/{item.name} does not replace it"
+
+
 def _replacement(
     item: KubeObject, patches: Sequence[Mapping[str, Any]], requests: Sequence[str]
 ) -> Iterator[str]:
@@ -349,8 +379,8 @@ def _replacement(
     yield f"kubectl create --dry-run=server -f {files[-1]} && kubectl replace --force -f {files[-2]}"
 
 
-def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield each container whose requests the patch `spec` changes, such as `("app", "cpu=500m")`."""
+def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield each container whose requests the patch `spec` changes, such as `("app", {"cpu": "500m"})`."""
     before = {item.name: item for item in (*pod.spec.containers, *pod.spec.init_containers)}
     for field in _CONTAINERS:
         for item in spec.get(field, ()):
@@ -358,4 +388,4 @@ def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, 
             old = before[item["name"]].model_dump(mode="json", by_alias=True)["resources"]["requests"]
             new = {name: amount for name, amount in requests.items() if old.get(name) != amount}
             if new:
-                yield item["name"], ",".join(f"{name}={amount}" for name, amount in sorted(new.items()))
+                yield item["name"], {name: str(amount) for name, amount in sorted(new.items())}

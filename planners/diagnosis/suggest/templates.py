@@ -5,6 +5,7 @@ The two differ, because admission adds containers, tolerations and selector term
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ....models.lifecycle.owners import Owners, is_built_in
@@ -18,10 +19,11 @@ if TYPE_CHECKING:
 
 
 class Owner(NamedTuple):
-    """A workload, and the spec of its pod template."""
+    """A workload, and the spec and path of its pod template."""
 
     workload: KubeObject
     spec: PodSpec
+    path: tuple[str, ...] = ("spec", "template")
 
 
 def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
@@ -30,9 +32,21 @@ def owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
     return Owner(top, top.spec.template.spec) if top and top.spec.template else None
 
 
+def custom_owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
+    """Return the pod's topmost workload if it is of another kind, and its template has one fixed path."""
+    owners = Owners(snapshot)
+    if (top := owners.top(pod)) is None or is_built_in(top) or top.spec.template is None:
+        return None
+    row = owners.kinds.row_of(top)
+    paths = row.pod_sets[0]
+    if row.template_edit == "rejected" or paths.each or not re.fullmatch(r"[\w.]+", paths.template):
+        return None
+    return Owner(top, top.spec.template.spec, tuple(paths.template.split(".")))
+
+
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:
     """Return the names of the containers that admission added, and that the template therefore lacks."""
-    owner = owner_of(snapshot, pod)
+    owner = custom_owner_of(snapshot, pod) or owner_of(snapshot, pod)
     if owner is None or not owner.spec.containers:
         return frozenset()
     template_names = {item.name for item in (*owner.spec.containers, *owner.spec.init_containers)}
