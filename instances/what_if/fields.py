@@ -19,7 +19,7 @@ from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.kubernetes.workload_kinds import KindTable
-from ...models.lifecycle.owners import as_pod_owner
+from ...models.lifecycle.owners import Owners, as_pod_owner
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
@@ -177,7 +177,8 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
         changed, snapshot=with_object(changed.snapshot, old, new), notes=tuple(dict.fromkeys(notes))
     )
     if owner and (edited := as_pod_owner(new, kinds)) and desired_pods(edited) != desired_pods(owner):
-        return resized(changed, edited, desired_pods(edited))
+        is_managed = Owners(changed.snapshot).of(edited)  # its controller restores the count
+        return changed if is_managed else resized(changed, edited, desired_pods(edited))
     return changed
 
 

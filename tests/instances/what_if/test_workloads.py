@@ -126,3 +126,9 @@ def test_removing_pods_does_not_search_a_list_for_each_pod():
 
     after = without_pods(cluster(*NODES, *THREE_PODS), Keys(["shop/old"]), Keys(["shop/new"]))
     assert {item.name: item.spec.node_name for item in after.pods} == {"new": None, "waits": None}
+
+
+def test_setting_the_count_of_a_managed_replica_set_changes_no_pod():
+    before = cluster(*NODES, *DEPLOYMENT, *THREE_PODS)
+    after = changed(before, {"set": "rs/web-1", "field": "spec.replicas", "value": 1})
+    assert after.snapshot.pods == before.pods
