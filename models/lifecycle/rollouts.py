@@ -112,8 +112,8 @@ class RolloutProgress:
         surge, unavailable = rollout_limits(item, self._size)
         due = [place for place in self._surging if self.updated[place].key not in self.unready]
         if not surge:
-            due += self._next_nodes(unavailable)
-        return [self.outdated[place] for place in due]
+            due += self._next_nodes(unavailable, may_surge=False)
+        return [self.outdated[place] for place in dict.fromkeys(due)]
 
     def to_create(self) -> list[str]:
         """Return the places that get a new pod now."""
@@ -121,7 +121,7 @@ class RolloutProgress:
         if isinstance(item, Deployment):
             return [""] * (self._sizes(item)[0] - len(self.updated))
         surge = rollout_limits(item, self._size)[0] if isinstance(item, DaemonSet) else 0
-        return [*self.vacant, *(self._next_nodes(surge) if surge else ())]
+        return [*self.vacant, *(self._next_nodes(surge, may_surge=True) if surge else ())]
 
     def awaited(self) -> list[Pod]:
         """Return the unready pods that keep a StatefulSet from replacing its highest outdated one."""
@@ -157,11 +157,18 @@ class RolloutProgress:
         ready = len(self.updated) - sum(key in self.updated for key in self.unready)
         return deployment_sizes(item, new=len(self.updated), new_ready=ready, old=len(self.outdated))
 
-    def _next_nodes(self, limit: int) -> list[str]:
-        """Return the nodes whose update may begin: the unready ones, and others until `limit` are waiting."""
-        waiting = {*self.vacant, *map(self.place, self.unready.values())}
-        untouched = (place for place in self.outdated if place not in self.updated and place not in waiting)
-        unready = (place for place in map(self.place, self._unready_outdated()) if place not in self.updated)
+    def _next_nodes(self, limit: int, *, may_surge: bool) -> list[str]:
+        """Return the nodes whose update may begin: the unready ones, and others until `limit` are waiting.
+
+        Once surging is turned off, the controller deletes the surge pods, and updates their nodes like any
+        other. Here each of those pods stays, and stands for its own replacement.
+        """
+        begun, undone = (self._surging, {}) if may_surge else ({}, self._surging)
+        unready = [place for place in map(self.place, self._unready_outdated()) if place not in begun]
+        waiting = {*self.vacant, *unready}
+        waiting.update(place for place in map(self.place, self.unready.values()) if place not in undone)
+        candidates = chain(undone, (place for place in self.outdated if place not in self._surging))
+        untouched = (place for place in candidates if place not in waiting)
         return [*unready, *islice(untouched, max(limit - len(waiting), 0))]
 
 

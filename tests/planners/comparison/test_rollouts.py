@@ -185,6 +185,25 @@ def test_a_daemon_set_rolls_node_by_node(limits, cpu, expected):
     assert outcome(snapshot, CPU, cpu, "ds") == expected
 
 
+@pytest.mark.parametrize("surge_nodes", [["n2"], ["n1", "n2", "n3"]])
+@pytest.mark.parametrize(
+    "cpu, expected", [("4", completes(updated=3, ready=3)), ("5", hangs(updated=0, ready=2))]
+)
+def test_a_stuck_daemon_set_resumes_once_surging_is_turned_off(surge_nodes, cpu, expected):
+    names = ["n1", "n2", "n3"]
+    limits = {"maxSurge": len(surge_nodes), "maxUnavailable": 0}
+    item = workload("DaemonSet", "web", cpu, updateStrategy={"rollingUpdate": limits})
+    pods = [pod(f"old-{n}", n, "DaemonSet/web", labels={"controller-revision-hash": "1"}) for n in names]
+    for name in surge_nodes:
+        pods.append(pod(f"new-{name}", "", "DaemonSet/web", cpu, labels={"controller-revision-hash": "2"}))
+        term = {"matchFields": [{"key": "metadata.name", "operator": "In", "values": [name]}]}
+        required = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [term]}}
+        pods[-1]["spec"]["affinity"] = {"nodeAffinity": required}
+    snapshot = cluster(*map(node, names), item, *pods)
+    without_surge = {"maxSurge": 0, "maxUnavailable": 1}
+    assert outcome(snapshot, "spec.updateStrategy.rollingUpdate", without_surge, "ds") == expected
+
+
 def revision(number, cpu, *node_names):
     """Return a ReplicaSet of the Deployment `web`, and a pod for each node name; "" gives a pending pod."""
     item = workload("ReplicaSet", f"web-{number}", cpu, owner="Deployment/web", replicas=len(node_names))
