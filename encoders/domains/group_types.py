@@ -1,9 +1,9 @@
 """Equivalent pod groups, which the domain-level model counts instead of distinguishing.
 
-Groups have the same type if their pending pods have equal requests, eligible nodes, quorum and topology keys,
-and the same ancestors that choose a domain. Swapping two such groups preserves all capacity constraints. A
-group with running members, host ports, devices or volumes is its own type. Rules that select pods by label,
-such as anti-affinity, are ignored, so they may treat the groups of one type differently.
+Groups have the same type if their pending pods have equal requests, private ResourceClaims, eligible nodes,
+quorum and topology keys, and the same ancestors that choose a domain. Swapping two such groups preserves all
+capacity constraints. A group with running members, host ports, other devices or volumes is its own type.
+Rules that select pods by label, such as anti-affinity, are ignored, so they may tell a type's groups apart.
 """
 
 from __future__ import annotations
@@ -128,14 +128,19 @@ class _Shapes:
         return self._numbers.setdefault(key, len(self._numbers))
 
     def _needs_only_capacity(self, cls: PodClass) -> bool:
-        """Whether a class uses no host ports, devices or volumes."""
+        """Whether a class uses no host ports or volumes, and no devices but those of its private claims."""
         info = self._problem.cluster.pods[cls.pod]
         return not (
             info.ports
-            or info.pod.spec.resource_claims
+            or len(info.pod.spec.resource_claims) > len(self._private_specs(cls))
             or cls.served_by_devices
             or any(pod in self._uses.pods for pod in cls.pods)
         )
+
+    def _private_specs(self, cls: PodClass) -> tuple[int, ...]:
+        if (devices := self._problem.devices) is None:
+            return ()
+        return tuple(devices.spec(key).number for key in devices.private_claims.get(cls.pod, ()))
 
     def _shape_key(self, cls: PodClass) -> Hashable:
         return (
@@ -146,5 +151,6 @@ class _Shapes:
             cls.checks_resources,
             (self._problem.cluster.pods[cls.pod].pod.spec.queueing or UNQUEUED).rules,
             cls.request.tobytes(),
+            self._private_specs(cls),
             np.where(self._within, cls.limit, 0).tobytes(),
         )

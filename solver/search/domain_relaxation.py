@@ -305,13 +305,13 @@ class DomainRelaxation:
         return replace(self.problem, classes=classes, victims=(), victims_on={}, levels=levels)
 
     def _search(self, model: cp_model.CpModel, deadline: Deadline) -> tuple[cpsat.Result, cp_model.CpSolver]:
-        """Solve with restarts of doubling length."""
+        """Solve with restarts of doubling length. The first uses only the default strategy, the quickest."""
         size = max(1.0, len(model.proto.variables) / _LARGE_MODEL)
         seconds, seed = size * _FIRST_RESTART_SECONDS, self.options.seed
         best: tuple[cpsat.Result, cp_model.CpSolver] | None = None
         while True:
-            solver = self._solver(model, min(deadline, Deadline.after(seconds)))
-            solver.parameters.random_seed = seed
+            workers = self.options.workers if best else 1
+            solver = _solver(model, min(deadline, Deadline.after(seconds)), seed, workers)
             result = cpsat.solve(solver, model, if_infeasible="proof")
             if result.optimal or result.infeasible:
                 return result, solver
@@ -322,20 +322,18 @@ class DomainRelaxation:
             seconds *= 2
             seed = (seed + 1) % 2**31
 
-    def _solver(self, model: cp_model.CpModel, deadline: Deadline) -> cp_model.CpSolver:
-        solver = cp_solver(seed=self.options.seed)
-        parameters = solver.parameters
-        parameters.max_time_in_seconds = max(_MIN_SECONDS, deadline.remaining)
-        parameters.num_workers = self.options.workers
-        if self.options.workers > 1:
-            parameters.num_workers = max(self.options.workers, _MIN_PARALLEL_WORKERS)
-        # A tree of groups is bounded by the total capacity of all domains, which CP-SAT detects only if the
-        # linear relaxation includes every row.
-        parameters.linearization_level = 2
-        if len(model.proto.variables) > _LARGE_MODEL:
-            parameters.cp_model_probing_level = 0
-            parameters.max_presolve_iterations = 1
-        return solver
+
+def _solver(model: cp_model.CpModel, deadline: Deadline, seed: int, workers: int) -> cp_model.CpSolver:
+    workers = max(workers, _MIN_PARALLEL_WORKERS) if workers > 1 else workers
+    solver = cp_solver(max(_MIN_SECONDS, deadline.remaining), workers=workers, seed=seed)
+    parameters = solver.parameters
+    # A tree of groups is bounded by the total capacity of all domains, which CP-SAT detects only if the
+    # linear relaxation includes every row.
+    parameters.linearization_level = 2
+    if len(model.proto.variables) > _LARGE_MODEL:
+        parameters.cp_model_probing_level = 0
+        parameters.max_presolve_iterations = 1
+    return solver
 
 
 def _placed_pods(result: cpsat.Result, solver: cp_model.CpSolver) -> float:

@@ -51,6 +51,10 @@ class GroupDomains(Method):
         )
         return self.time_weight > 0 and tier == next(placements, None) and self._relaxation.applies
 
+    def is_urgent(self, tier: int) -> bool:
+        """Whether it has yet to run, on a round of mostly groups and no victims, which it often closes."""
+        return self.time_weight > _WEIGHT_WITHOUT_VICTIMS / 2 and not self.state.tally(self.name).seconds
+
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because the work of a turn that is cut short must be repeated."""
         return max(_MIN_BUDGET, _BUDGET_SHARE * self.state.options.time_limit)

@@ -110,13 +110,12 @@ class RoundSearch:
             return not (state.is_large and (arrays.is_searching_tier(tier=0) or self._local.applies(tier=0)))
 
         construction = Construction(state, is_needed=needs_construction)
+        columns, *on_columns = RelaxedRound(state, arrays).methods()
+        on_arrays = [self._local, columns, GroupDomains(state), *on_columns]
         # The methods on the CP-SAT model give up earlier on the tiers that local search handles.
-        relaxed = RelaxedRound(state, arrays)
-        on_arrays = [self._local, *relaxed.methods()]
         exact = [construction, WholeModel(state, arrays.is_searching_tier)]
         return [
             *(on_arrays + exact if state.is_large else exact + on_arrays),
-            GroupDomains(state),
             Neighbourhoods(state, arrays.is_searching_tier),
             LinearRelaxation(state, arrays.is_searching_tier),
         ]

@@ -13,6 +13,7 @@ from support.runners.search_params import only_methods
 from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
+from kubestow.encoders.domains.master import domain_masters
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.racks import racks
 from kubestow.instances.manifests import snapshot_of
@@ -63,6 +64,29 @@ def test_bounds_of_gangs_that_share_nodes_and_devices_are_the_optimum(seed, monk
     assert plan.status == "OPTIMAL"
     optimum = {tier.name: tier.value for tier in plan.tiers if tier.name.startswith("scheduled")}
     assert bounds_after_planning(build_problem(build_cluster(snapshot)), [optimum]) == [optimum]
+
+
+def test_gangs_share_a_type_exactly_if_size_priority_and_claims_are_equal():
+    snapshot = snapshot_of(racks(1, racks=1, nodes=2, devices=4, gangs=25, in_use=0))
+    problem = build_problem(build_cluster(snapshot))
+
+    def traits(gang):
+        [claim] = problem.devices.private_claims[gang.pending[0]]
+        devices = problem.devices.spec(claim).requests[0].alternatives[0].count
+        return gang.quorum, problem.cluster.pods[gang.pending[0]].priority, devices
+
+    [make_master] = domain_masters(problem)
+    traits_by_type = [set(map(traits, each.groups)) for each in make_master().types]
+    assert all(len(each) == 1 for each in traits_by_type)
+    assert len(set().union(*traits_by_type)) == len(traits_by_type) < 25
+
+
+@pytest.mark.slow
+def test_a_hundred_gangs_that_compete_for_racks_are_proven():
+    snapshot = snapshot_of(racks(2, racks=30, nodes=8, devices=8, gangs=100))
+    plan = solve(snapshot, replace(OPTIONS, work_limit=6))
+    assert plan.status == "OPTIMAL"
+    assert [tier.value for tier in plan.tiers if tier.name.startswith("scheduled")] == [856, 412, 0]
 
 
 @pytest.mark.parametrize("repelled", ["a", "b"])
