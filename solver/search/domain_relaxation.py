@@ -326,13 +326,12 @@ class DomainRelaxation:
 def _solver(model: cp_model.CpModel, deadline: Deadline, seed: int, workers: int) -> cp_model.CpSolver:
     workers = max(workers, _MIN_PARALLEL_WORKERS) if workers > 1 else workers
     solver = cp_solver(max(_MIN_SECONDS, deadline.remaining), workers=workers, seed=seed)
-    parameters = solver.parameters
     # A tree of groups is bounded by the total capacity of all domains, which CP-SAT detects only if the
     # linear relaxation includes every row.
-    parameters.linearization_level = 2
+    solver.parameters.linearization_level = 2
     if len(model.proto.variables) > _LARGE_MODEL:
-        parameters.cp_model_probing_level = 0
-        parameters.max_presolve_iterations = 1
+        solver.parameters.cp_model_probing_level = 0
+        solver.parameters.max_presolve_iterations = 1
     return solver
 
 
