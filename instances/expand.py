@@ -29,9 +29,17 @@ from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ..models.lifecycle.missing_claims import pods_lacking_claims
-from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, owned_by, owner_key, with_metadata
+from ..models.lifecycle.owners import (
+    OWNER_MODELS,
+    Owners,
+    PodOwner,
+    owned_by,
+    owner_key,
+    with_metadata,
+    with_replicas,
+)
 from ..models.lifecycle.pod_factory import from_template
-from ..models.lifecycle.revisions import revision_number
+from ..models.lifecycle.revisions import missing_replica_sets, revision_number, up_to_date_pods
 from ..models.lifecycle.scaling import Vacancies, template_for
 from ..models.snapshot import Snapshot
 from ..models.validation import object_errors
@@ -154,6 +162,7 @@ class Expander:
         if sum(each.spec.replicas > 0 for each in sets) > 1:
             # In a rollout, the newest ReplicaSet gets all its replicas, even beyond the Deployment's count.
             newest = max(sets, key=revision_number)
+            newest = with_replicas(newest, min(newest.spec.replicas, item.spec.replicas))  # if scaled down
             missing.append(self._vacancies.of(newest, self._pods[newest.kind, newest.key]))
         return ("" for _ in zip_longest(*missing))
 
@@ -165,14 +174,25 @@ class Expander:
         matches = self._orphan_index.select((item.namespace,), selector.compiled) if selector else ()
         return [self._orphans[k] for k in matches]
 
-    def new_objects(self, item: PodOwner, places: Collection[str]) -> Iterator[Pod | ReplicaSet]:
-        """Yield a pod for each place. A Deployment's go to its newest ReplicaSet, yielded first if new."""
+    def new_objects(
+        self, item: PodOwner, places: Collection[str], *, is_edited: bool = False
+    ) -> Iterator[Pod | ReplicaSet]:
+        """Yield a pod for each place. A Deployment's go to its newest ReplicaSet, yielded first if new.
+
+        `is_edited` says that the workload's template is newer than all its pods.
+        """
         owner, template = item, None
         if places and isinstance(item, Deployment) and self._owners.kinds.row_of(item).revision_label:
             sets = self._replica_sets[item.kind, item.key]
+            if not (sets or is_edited):  # the ReplicaSet of its up-to-date pods may be missing from the input
+                pods = list(filter(self._owners.holds_place, self._pods[item.kind, item.key]))
+                current = up_to_date_pods(self._owners, item.spec.template, pods)
+                restored = missing_replica_sets(self._owners, item, current)
+                sets = [with_replicas(each, each.spec.replicas + len(places)) for each in restored]
             owner = newest = max(sets, key=revision_number) if sets else _first_replica_set(item)
             if (newest.kind, newest.key) not in self._owners.workloads:
-                yield newest
+                owner = with_metadata(newest, creation_timestamp=item.metadata.creation_timestamp)
+                yield owner
             # A paused Deployment does not roll out its template, so its ReplicaSet keeps the earlier one.
             template = (newest if item.spec.paused else item).spec.template
             # Only the ReplicaSet's template has pod-template-hash, which its selector requires.
@@ -190,8 +210,7 @@ class Expander:
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:
     spec = deployment.spec
-    meta = owned_by(deployment, deployment.name, spec.template.metadata.labels, "ReplicaSet")
     return ReplicaSet(
-        metadata=meta.model_copy(update={"creation_timestamp": deployment.metadata.creation_timestamp}),
+        metadata=owned_by(deployment, deployment.name, spec.template.metadata.labels, "ReplicaSet"),
         spec=ReplicaSetSpec(replicas=spec.replicas, selector=spec.selector, template=spec.template),
     )

@@ -8,7 +8,7 @@ A `WorkloadKey` is the pair of a workload's kind and its `namespace/name`.
 Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,daemon,job}.
 """
 
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable
 
 from ..models.kubernetes.controllers import (
@@ -34,7 +34,7 @@ from ..models.lifecycle.owners import (
     with_metadata,
     with_replicas,
 )
-from ..models.lifecycle.revisions import equal_templates, up_to_date_pods
+from ..models.lifecycle.revisions import equal_templates, missing_replica_sets, shows_rollout
 from ..models.lifecycle.rollouts import (
     RollingWorkload,
     RolloutProgress,
@@ -43,9 +43,7 @@ from ..models.lifecycle.rollouts import (
     template_hash,
 )
 from ..models.lifecycle.scaling import Vacancies, surplus_pods, template_for
-from ..models.lifecycle.surplus import (
-    ordinals_of,
-)
+from ..models.lifecycle.surplus import ordinals_of, retention_rank
 from .agenda import EARLY
 from .disruptions import Disruptions
 from .jobs import Jobs
@@ -85,28 +83,26 @@ class Controllers:
         world.listeners.add(self._changed, *OWNER_MODELS)
         # Node changes are ignored until there is a DaemonSet.
         self._node_subscription = world.listeners.add(self._node_changed, "Node", asleep=True)
-        world.agenda.after(0, self._restore_replica_sets, EARLY)
+        world.agenda.after(0, self._restore_revisions, EARLY)
 
-    def _restore_replica_sets(self) -> None:
-        """Create the ReplicaSets that the input lacks, although it has their Deployments and pods."""
+    def _restore_revisions(self) -> None:
+        """Continue the input's rollouts, and create the ReplicaSets that it lacks but has the pods of."""
         world = self._world
-        pods_by_deployment: dict[WorkloadKey, list[Pod]] = defaultdict(list)
+        pods_by_workload: dict[WorkloadKey, list[Pod]] = defaultdict(list)
         for pod in world.objects.all(Pod):
-            owner = world.owners.of(pod)
-            if owner and self._revision_label(owner) and world.owners.holds_place(pod):
-                pods_by_deployment[owner.kind, owner.key].append(pod)
-        for key, pods in pods_by_deployment.items():
+            if (owner := world.owners.of(pod)) and world.owners.holds_place(pod):
+                pods_by_workload[owner.kind, owner.key].append(pod)
+        for key, pods in pods_by_workload.items():
             item = world.owners.workloads[key]
-            assert isinstance(item, Deployment)
-            current = up_to_date_pods(world.owners, item.spec.template, pods)
-            sizes = Counter(map(owner_key, pods))
-            for name in dict.fromkeys(map(owner_key, (*current, *pods))):  # the first counts as the newest
-                revision = name[1].removeprefix(f"{item.key}-") if name[0] == "ReplicaSet" else "initial"
-                replica_set = new_replica_set(item, self._revision_label(item), revision, sizes[name])
-                world.put(replica_set)
-                references = owned_by(replica_set, "", {}).owner_references
-                for pod in (pod for pod in pods if owner_key(pod) == name and name[0] != "ReplicaSet"):
-                    world.edit(pod, meta={"owner_references": references})
+            if isinstance(item, Deployment) and self._revision_label(item):
+                for replica_set in missing_replica_sets(world.owners, item, pods):
+                    world.put(replica_set)
+                for pod in (pod for pod in pods if owner_key(pod) == key):  # only in hand-written input
+                    newest, _ = self._replica_sets_of(item)
+                    world.edit(pod, meta={"owner_references": owned_by(newest, "", {}).owner_references})
+            elif isinstance(item, RollingWorkload) and shows_rollout(world.owners, item, pods):
+                self._owned_pods.record_outdated(item)
+                self._rolling.add(key)
 
     def _revision_label(self, item: PodOwner) -> str:
         """Return the hash label of a workload that runs its pods through ReplicaSets; empty for another."""
@@ -265,11 +261,10 @@ class Controllers:
                 self._create_pods(item, self._vacancies.of(item, pods, [node]))
             elif not eligibility(item, node, self._world.gates).should_keep:
                 self._delete_pods(pods)
-            else:  # of several up-to-date pods keep one, preferably a bound one that is not terminating
-                pods = [pod for pod in pods if not self._owned_pods.is_due(item, pod)]
-                self._delete_pods(
-                    sorted(pods, key=lambda pod: (not pod.spec.node_name, pod.is_terminating))[1:]
-                )
+            else:  # keep one outdated and one up-to-date pod
+                for is_due in (True, False):
+                    peers = (pod for pod in pods if self._owned_pods.is_due(item, pod) == is_due)
+                    self._delete_pods(sorted(peers, key=retention_rank)[1:])
         self._roll_out(item)
 
     def _reconcile_deployment(self, item: Deployment) -> None:
@@ -321,6 +316,7 @@ class Controllers:
     def _reconcile_ordinals(self, item: StatefulSet) -> None:
         """Create missing pods, then delete surplus and outdated ones; with OrderedReady, one at a time."""
         owned, in_order = self._owned_pods, item.spec.pod_management_policy != "Parallel"
+        self._delete_pods(pod for pod in owned.pods(item) if pod.is_terminal)  # which frees their names
         for ordinal in ordinals_of(item) if in_order else ():
             pod = self._world.pod(f"{item.key}-{ordinal}")
             if pod is None or not owned.is_ready(pod):

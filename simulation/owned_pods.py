@@ -71,9 +71,14 @@ class OwnedPods:
             for pod in pods:
                 self.earlier_templates.setdefault(pod.key, old.spec.template)
         elif resumes_rollout(old, new, pods):
-            current = {pod.key for pod in up_to_date_pods(self._world.owners, new.spec.template, pods)}
-            for pod in (pod for pod in pods if pod.key not in current):
-                self.earlier_templates.setdefault(pod.key, template_of(pod))
+            self.record_outdated(new)
+
+    def record_outdated(self, item: RollingWorkload) -> None:
+        """Record the pods that do not come from their workload's current template."""
+        pods = self.pods(item)
+        current = {pod.key for pod in up_to_date_pods(self._world.owners, item.spec.template, pods)}
+        for pod in (pod for pod in pods if pod.key not in current):
+            self.earlier_templates.setdefault(pod.key, template_of(pod))
 
     def is_due(self, item: RollingWorkload, pod: Pod) -> bool:
         """Whether a rollout has yet to replace a pod."""

@@ -5,10 +5,20 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ...models.kubernetes.controllers import StatefulSet
 from ...models.lifecycle.owners import Owners, active_pods
+from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.revisions import resumes_rollout, up_to_date_pods
-from ...models.lifecycle.rollouts import has_automatic_updates, rolling_workloads, updates_pod
+from ...models.lifecycle.rollouts import (
+    RollingWorkload,
+    has_automatic_updates,
+    rolling_workloads,
+    updates_pod,
+)
+from ...models.lifecycle.scaling import surplus_pods
 from ...models.validation import title
+from ..size_limits import MAX_PODS
+from .workloads import with_missing_pods
 
 if TYPE_CHECKING:
     from ...models.inputs.changes import ChangedCluster
@@ -47,4 +57,36 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
         for kind, key in after.original_templates
         if (kind, key) not in rollouts
     )
-    return replace(changed, rollouts=rollouts, notes=tuple(notes))
+    changed = replace(changed, rollouts=rollouts, notes=tuple(notes))
+    for item in rolling_workloads(after):
+        if (item.kind, item.key) in rollouts:
+            changed = _without_ended_pods(changed, item)
+    return changed
+
+
+def _without_ended_pods(changed: ChangedCluster, item: RollingWorkload) -> ChangedCluster:
+    """Remove a workload's terminating pods. A StatefulSet replaces them, and its finished or missing ones."""
+    key, before, owners = (item.kind, item.key), changed.snapshot, Owners(changed.snapshot)
+    has_ordinals = isinstance(item, StatefulSet)
+    inactive = (pod for pod in before.pods if pod.is_terminating or (has_ordinals and pod.is_terminal))
+    ended = [
+        pod for pod in inactive if item in owners.chain(pod) and pod.spec.node_name not in changed.unreachable
+    ]
+    # A pod below the partition comes back as it was, not from the template.
+    held = {
+        pod.key: pod.spec.node_name or ""
+        for pod in ended
+        if owners.is_below_partition(pod) and not surplus_pods(item, [pod])
+    }
+    removed = [pod.key for pod in ended if pod.key not in held]
+    changed = replace(
+        changed,
+        snapshot=without_pods(before, removed, held),
+        removed=(*changed.removed, *removed),
+        recreated={**changed.recreated, **held},
+    )
+    if not has_ordinals:
+        return changed
+    filled = with_missing_pods(changed, [(item, MAX_PODS)])
+    created = frozenset(filled.new_pods).difference(changed.new_pods)
+    return replace(filled, rollouts={**changed.rollouts, key: changed.rollouts[key] | created})

@@ -72,7 +72,10 @@ def with_missing_pods(changed: ChangedCluster, limits: Iterable[tuple[PodOwner, 
     expander = Expander(Owners(before), before.pods)
     objects: list[Pod | ReplicaSet] = []
     for item, limit in limits:
-        objects += expander.new_objects(item, list(islice(expander.vacancies(item), limit)))
+        is_edited = (item.kind, item.key) in before.original_templates
+        objects += expander.new_objects(
+            item, list(islice(expander.vacancies(item), limit)), is_edited=is_edited
+        )
     sets = (*before.replica_sets, *(each for each in objects if isinstance(each, ReplicaSet)))
     pods = (with_metadata(each, creation_timestamp=before.now) for each in objects if isinstance(each, Pod))
     after, notes = with_new_pods(replace(before, replica_sets=sets), pods)

@@ -33,7 +33,7 @@ from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
 from .admission_plugins import AdmissionPlugins
-from .daemons import is_daemon
+from .daemons import is_daemon, pinned_to, target_node
 from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
 from .new_claims import with_resource_claims, with_volume_claims
@@ -167,7 +167,7 @@ class PodFactory:
         """Return the pod that replaces `old`, under the same name and without its generated claims."""
         pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
         template = self.owners.template(old)
-        if template is None or is_daemon(old):
+        if template is None or (is_daemon(old) and owner_key(old) not in self._snapshot.original_templates):
             return self.with_admission_changes(pod)
         key = _replacement_key(old, template)
         if key not in self._replacements:
@@ -180,7 +180,7 @@ class PodFactory:
         pod = pod.model_copy(update={"metadata": meta, "spec": templated.spec})
         if template.spec.volumes:
             pod, _ = with_volume_claims(pod, self.owners.of(old))
-        return pod
+        return pinned_to(pod, target_node(old)) if is_daemon(old) else pod
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
         meta = old.metadata.model_copy(

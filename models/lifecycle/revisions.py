@@ -5,6 +5,7 @@ This compares pods with the template, so it needs neither the workload's status 
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.annotations import REVISION, VPA_UPDATES
@@ -12,11 +13,11 @@ from ..kubernetes.controllers import Deployment, ReplicaSet
 from ..kubernetes.label_selectors import int64
 from .daemons import is_daemon
 from .owners import owner_key
-from .rollouts import RollingWorkload, updates_pod
+from .rollouts import RollingWorkload, new_replica_set, updates_pod
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ..kubernetes.meta import KubeObject
     from ..kubernetes.pod import Container, Pod, PodTemplateSpec
@@ -38,12 +39,12 @@ def revision_number(item: KubeObject | None) -> int:
 def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Pod]) -> list[Pod]:
     """Return the pods of the newest revision that matches a template in the fields that are read."""
 
-    def recency(pod: Pod) -> tuple[int, bool, float, int]:
+    def recency(pod: Pod) -> tuple[int, bool, bool, float, int]:
         """Return a sort key that is largest for a pod of the newest revision."""
         owner, created = owners.of(pod), pod.metadata.creation_timestamp
         seconds = created.timestamp() if created else 0.0
         is_updatable = not owners.is_below_partition(pod)  # a StatefulSet keeps those below its partition
-        return revision_number(owner), is_updatable, seconds, ordinal_of(pod)
+        return revision_number(owner), is_updatable, bool(revision_of(pod)[1]), seconds, ordinal_of(pod)
 
     def matches(pod: Pod) -> bool:
         owner = owners.of(pod)
@@ -53,8 +54,26 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
         return _could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
-    newest = revision_of(max(matching, key=recency)) if matching else None
-    return [pod for pod in matching if revision_of(pod) == newest]
+    owner, newest = revision_of(max(matching, key=recency)) if matching else ("", "")
+    # The pods that `--expand` creates have no hash.
+    return [pod for pod in matching if revision_of(pod) in ((owner, newest), (owner, ""))]
+
+
+def shows_rollout(owners: Owners, item: RollingWorkload, pods: Sequence[Pod]) -> bool:
+    """Whether a workload's pods have several revision hashes, one of which matches its template."""
+    hashed = [pod for pod in pods if revision_of(pod)[1]]
+    return len(set(map(revision_of, hashed))) > 1 and bool(
+        up_to_date_pods(owners, item.spec.template, hashed)
+    )
+
+
+def missing_replica_sets(owners: Owners, item: Deployment, pods: Sequence[Pod]) -> Iterator[ReplicaSet]:
+    """Yield the ReplicaSets of the `pods` for which a Deployment stands in, the newest first."""
+    label, sizes = owners.kinds.row_of(item).revision_label, Counter(map(owner_key, pods))
+    current = up_to_date_pods(owners, item.spec.template, pods)
+    for kind, key in dict.fromkeys(map(owner_key, (*current, *pods))):
+        if kind == "ReplicaSet":
+            yield new_replica_set(item, label, key.removeprefix(f"{item.key}-"), sizes[kind, key])
 
 
 def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]) -> bool:

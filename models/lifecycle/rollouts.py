@@ -15,7 +15,7 @@ from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..snapshot import Snapshot
 from .owners import Owners, keeps_revision, owned_by, with_metadata
 from .scaling import place_of
-from .surplus import deletion_rank, ordinal_of
+from .surplus import deletion_rank, ordinal_of, retention_rank
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
 
@@ -87,7 +87,10 @@ class RolloutProgress:
             outdated = sorted(outdated, key=deletion_rank)
         elif isinstance(item, StatefulSet):
             outdated = sorted(outdated, key=ordinal_of, reverse=True)
-        self.outdated = {self.place(pod): pod for pod in outdated}
+        self.outdated: dict[str, Pod] = {}
+        for pod in outdated:  # an edit during a surge leaves two on a node; the caller deletes the other
+            place = self.place(pod)
+            self.outdated[place] = min(self.outdated.get(place, pod), pod, key=retention_rank)
         self.unready = {
             pod.key: pod for pod in (*self.outdated.values(), *self.updated.values()) if not is_ready(pod)
         }
@@ -110,7 +113,7 @@ class RolloutProgress:
                 islice(chain(self._unready_outdated(), ready), len(self.outdated) - self._sizes(item)[1])
             )
         surge, unavailable = rollout_limits(item, self._size)
-        due = [place for place in self._surging if self.updated[place].key not in self.unready]
+        due = [place for place in self._surging if not self._awaits_surge_pod(place)]
         if not surge:
             due += self._next_nodes(unavailable, may_surge=False)
         return [self.outdated[place] for place in dict.fromkeys(due)]
@@ -150,6 +153,10 @@ class RolloutProgress:
         if self.place(pod) in self.outdated:
             self._surging[self.place(pod)] = None
 
+    def _awaits_surge_pod(self, place: str) -> bool:
+        """Whether a node keeps both its pods, because only the old one is ready."""
+        return self.updated[place].key in self.unready and self.outdated[place].key not in self.unready
+
     def _unready_outdated(self) -> list[Pod]:
         return [pod for pod in self.unready.values() if self.outdated.get(self.place(pod)) is pod]
 
@@ -165,10 +172,13 @@ class RolloutProgress:
         """
         begun, undone = (self._surging, {}) if may_surge else ({}, self._surging)
         unready = [place for place in map(self.place, self._unready_outdated()) if place not in begun]
-        waiting = {*self.vacant, *unready}
-        waiting.update(place for place in map(self.place, self.unready.values()) if place not in undone)
+        if may_surge:  # a node with one pod uses none of maxSurge, even if that pod is stuck
+            waiting = set(filter(self._awaits_surge_pod, begun))
+        else:
+            waiting = {*self.vacant, *unready}
+            waiting.update(place for place in map(self.place, self.unready.values()) if place not in undone)
         candidates = chain(undone, (place for place in self.outdated if place not in self._surging))
-        untouched = (place for place in candidates if place not in waiting)
+        untouched = (place for place in candidates if self.outdated[place].key not in self.unready)
         return [*unready, *islice(untouched, max(limit - len(waiting), 0))]
 
 

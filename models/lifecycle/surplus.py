@@ -29,6 +29,12 @@ def deletion_rank(pod: Pod) -> tuple[bool, bool, bool, int, float]:
     )
 
 
+def retention_rank(pod: Pod) -> tuple[bool, bool, float]:
+    """Return a sort key that is smallest for the pod that a DaemonSet keeps, of several for one node."""
+    created = pod.metadata.creation_timestamp
+    return pod.is_terminating, not pod.spec.node_name, created.timestamp() if created else 0.0
+
+
 def ordinal_of(pod: Pod) -> int:
     """Return the number of a StatefulSet's pod; -1 if its name has none."""
     last = pod.name.rpartition("-")[2]

@@ -18,10 +18,10 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.state import State
 from ...models.kubernetes.budgets import is_healthy
-from ...models.kubernetes.controllers import Deployment, ReplicaSet
+from ...models.kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.deletions import Deletions
-from ...models.lifecycle.owners import Owners, active_pods, renamed_pod
+from ...models.lifecycle.owners import Owners, active_pods, owner_key, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.rollouts import (
@@ -100,11 +100,16 @@ class _RolloutState:
 def _initial_state(snapshot: Snapshot, item: RollingWorkload, up_to_date: Collection[str]) -> _RolloutState:
     rollout = _RolloutState(item)
     node_order = {node.name: n for n, node in enumerate(snapshot.nodes)}
-    for pod in sorted(active_pods(snapshot, item), key=lambda pod: node_order.get(place_of(item, pod), 0)):
+    pods = active_pods(snapshot, item)
+    if isinstance(item, StatefulSet):  # a pod that cannot finish terminating keeps its ordinal, unready
+        pods += (
+            pod for pod in snapshot.pods if pod.is_terminating and owner_key(pod) == (item.kind, item.key)
+        )
+    for pod in sorted(pods, key=lambda pod: node_order.get(place_of(item, pod), 0)):
         if not updates_pod(item, pod):
             rollout.held.append(pod)
         else:
-            (rollout.current if pod.key in up_to_date else rollout.old).append(pod)
+            (rollout.current if pod.key in up_to_date or pod.is_terminating else rollout.old).append(pod)
     return rollout
 
 

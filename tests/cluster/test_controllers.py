@@ -76,6 +76,27 @@ def test_template_edit_has_the_effect_that_the_table_says(cluster, kind):
         assert requests == {"500m", "1"}
 
 
+def test_surging_daemon_set_keeps_the_predicted_pods(cluster):
+    """An unready pod goes at once and uses no surge, and a second edit replaces the pending pods."""
+    surge = {"updateStrategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    cluster.add(node("n1"), node("n2"), node("n3"), workload("web", 1000, kind="DaemonSet", extra=surge))
+    cluster.await_running("web", 3)
+    unready = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
+    cluster.api.call("PATCH", f"{pod_path(cluster.pods('web')[0])}/status", unready)
+
+    def requests():
+        return sorted(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in cluster.pods())
+
+    for cpu in "89":
+        before = {f"shop/{pod['metadata']['name']}" for pod in cluster.pods()}
+        edit = f"ds/shop/web:spec.template.spec.containers[0].resources.requests.cpu={cpu}"
+        [scenario] = cluster.ask("what-if", "--set", edit)["scenarios"]
+        cluster.shell(f"kubectl set resources daemonset web -n shop --requests cpu={cpu}")
+        poll_until(lambda cpu=cpu: requests() == ["1", "1", cpu, cpu])
+        after = {f"shop/{pod['metadata']['name']}" for pod in cluster.pods()}
+        assert (set(scenario["removed"]), len(scenario["newPods"])) == (before - after, 2)
+
+
 def test_script_cleans_up_under_a_kuberc(cluster):
     options = {"delete": ("interactive", "true"), "patch": ("dry-run", "client"), "get": ("output", "wide")}
     defaults = [

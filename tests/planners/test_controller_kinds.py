@@ -490,10 +490,10 @@ def test_pod_is_accepted_by_its_printed_name(namespace, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "limits, quota, kept", [({"maxSurge": 1, "maxUnavailable": 0}, "99", 2), ({}, "2", 1)]
+    "limits, quota, kept", [({"maxSurge": 1, "maxUnavailable": 0}, "99", 1), ({}, "2", 1)]
 )
 def test_stuck_daemon_set_rollout_keeps_the_same_old_pods(limits, quota, kept, tmp_path):
-    """An unready pod stays until its surge pod is ready, and a rejected pod counts as unavailable."""
+    """An unready pod goes once its surge pod exists, and a rejected pod counts as unavailable."""
     spec = {"updateStrategy": {"rollingUpdate": limits}}
     limit = {
         "apiVersion": "v1",
