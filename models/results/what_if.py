@@ -15,7 +15,7 @@ Fate = Literal["starts", "waits", "moves", "evicted", "spared", "comes", "queues
 """The effect of the changes on a pod.
 
 - `starts`: it was pending, and is now placed.
-- `waits`: it is now pending, or is recreated and cannot be placed.
+- `waits`: it is now pending, is recreated and cannot be placed, or is stuck on an unreachable node.
 - `moves`: it is on another node.
 - `evicted`, `spared`: it is evicted only after the changes, or only before them.
 - `comes`, `queues`: it is new, and is placed or stays pending.
@@ -45,13 +45,19 @@ class WhatIfTier(PlanModel):
     after: TierValue | None
 
 
-class WhatIfPod(PlanModel):
-    """A pod whose outcome changes, with its node before and after; null means none."""
+class WhatIfPod(SparseModel):
+    """A pod whose outcome changes, with its node before and after; null means none.
+
+    `stuck_on` is the unreachable node to which a pod stays bound, without a replacement.
+    """
+
+    omitted_if_none = ("stuck_on",)
 
     pod: str
     before: str | None
     after: str | None
     change: Fate
+    stuck_on: str | None = None
 
 
 class Round(PlanModel):

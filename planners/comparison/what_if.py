@@ -322,11 +322,8 @@ def _changed_pods(
     evicted_after = {item.pod for item in plan_after.evictions}
     lost, removed, created = set(changed.lost), set(changed.removed), set(changed.new_pods)
     unreachable = set(changed.unreachable)
-    still_bound = {
-        item.key
-        for item in snapshot_after.pods
-        if item.spec.node_name in unreachable and belongs_to_node(item)
-    }
+    stuck = {item.key: item for item in snapshot_after.pods if item.spec.node_name in unreachable}
+    still_bound = {key for key, item in stuck.items() if belongs_to_node(item)}
     for pod in sorted((nodes_before.keys() | nodes_after.keys()) - new_daemons - still_bound):
         old_node, new_node = nodes_before.get(pod), nodes_after.get(pod)
         fate: Fate
@@ -346,7 +343,8 @@ def _changed_pods(
             fate = _NOW_PENDING
         else:
             fate = _ON_ANOTHER_NODE
-        yield WhatIfPod(pod=pod, before=old_node, after=new_node, change=fate)
+        stuck_on = stuck[pod].spec.node_name if pod in stuck else None
+        yield WhatIfPod(pod=pod, before=old_node, after=new_node, change=fate, stuck_on=stuck_on)
 
 
 def _final_nodes(snapshot: Snapshot, plan: Plan, unreachable: Collection[str] = ()) -> dict[str, str | None]:

@@ -14,7 +14,6 @@ from rich.text import Text
 
 from ...models.plan import Plan
 from ...models.results.what_if import (
-    Fate,
     Rollout,
     Round,
     WhatIf,
@@ -30,10 +29,11 @@ from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
 from .plan import first_gap
 
-_EFFECT_TEXTS: Final[dict[Fate, tuple[str, str]]] = {
+_EFFECT_TEXTS: Final[dict[str, tuple[str, str]]] = {
     "starts": ("newly scheduled", "scheduled only with the change"),
     "comes": ("created and scheduled", "new pod, scheduled"),
     "waits": ("left pending", "pending after the change"),
+    "stuck": ("stuck on an unreachable node", "stays on its unreachable node, not replaced"),
     "queues": ("created but pending", "new pod, pending"),
     "evicted": ("evicted", "evicted only with the change"),
     "spared": ("no longer evicted", "evicted only without the change"),
@@ -178,9 +178,13 @@ def _recreated_in_place(scenario: WhatIfScenario) -> str:
     return f"{count(len(scenario.made_again), 'pod')} recreated in place" if scenario.made_again else ""
 
 
+def _effect(pod: WhatIfPod) -> str:
+    return "stuck" if pod.stuck_on else pod.change
+
+
 def _effect_counts(pods: tuple[WhatIfPod, ...]) -> str:
     """Return `1 pod left pending, 2 on another node`; empty for none."""
-    numbers = Counter(pod.change for pod in pods)
+    numbers = Counter(map(_effect, pods))
     counts = [(numbers[change], effect) for change, (effect, _) in _EFFECT_TEXTS.items() if numbers[change]]
     if not counts:
         return ""
@@ -205,7 +209,7 @@ def affected_pods(scenario: WhatIfScenario) -> list[WhatIfPod]:
 
 
 def _by_importance(pods: Iterable[WhatIfPod]) -> list[WhatIfPod]:
-    return sorted(pods, key=lambda pod: (_EFFECT_RANK[pod.change], pod.pod))
+    return sorted(pods, key=lambda pod: (_EFFECT_RANK[_effect(pod)], pod.pod))
 
 
 def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
@@ -220,6 +224,6 @@ def _pods(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
 
 def _pod_table(title: str, affected: Iterable[WhatIfPod], view: View) -> list[RenderableType]:
     no_node = Text("-", style="red")
-    rows = [(p.pod, p.before or no_node, p.after or no_node, _EFFECT_TEXTS[p.change][1]) for p in affected]
+    rows = [(p.pod, p.before or no_node, p.after or no_node, _EFFECT_TEXTS[_effect(p)][1]) for p in affected]
     columns = ("pod", "before", "after", "")
     return view.table(title, columns, rows, nodes=(1, 2), kinds=[row[-1:] for row in rows])

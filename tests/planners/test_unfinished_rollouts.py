@@ -8,6 +8,7 @@ from support.builders.lifecycle import ZONE, cluster
 from support.builders.what_if import changed, node, pod, workload
 from support.runners.simulation import Run
 
+import kubestow as ks
 from kubestow.models.inputs.scenario import SECOND, Delete, Put, Scenario, TimedEvent
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.daemons import target_node
@@ -144,3 +145,36 @@ def test_deleted_daemon_pod_gets_the_edited_template():
         simulated_pods(snapshot, put(after), Delete("Pod", "shop/web-b1")),
     ):
         assert {target_node(item): requests([item]) for item in pods} == {"a": [1], "b": [2], "c": [1]}
+
+
+def test_failed_pod_below_the_partition_keeps_its_revision():
+    spec = {"replicas": 2, "updateStrategy": {"rollingUpdate": {"partition": 1}}}
+    before, after = (workload("StatefulSet", "web", cpu, **spec) for cpu in "12")
+    assert (
+        requests_after_edit(cluster(*NODES, before, member(0, phase="Failed"), member(1)), after)
+        == [[1, 2]] * 2
+    )
+
+
+def test_rollout_gets_the_capacity_of_its_own_terminating_pod():
+    snapshot = cluster(
+        NODES[0], workload("Deployment", "web"), pod("old", "a", "ReplicaSet/web-5d", terminating=True)
+    )
+    _, [rollout] = with_rollouts(changed(snapshot, patch_to(workload("Deployment", "web", "4"))))
+    assert rollout.completes
+
+
+def test_expansion_does_not_hide_that_pods_are_outdated():
+    item = workload("Deployment", "web", "2", replicas=2, paused=True)
+    snapshot = cluster(*NODES, item, pod("old", "a", "ReplicaSet/web-5d"), expand=True)
+    assert changed(snapshot, {"set": "deploy/web", "field": "spec.paused", "value": False}).rollouts
+
+
+@pytest.mark.parametrize(
+    "owner, tolerations", [("StatefulSet/web", []), ("ReplicaSet/web", [{"operator": "Exists"}])]
+)
+def test_pod_that_stays_on_an_unreachable_node_is_not_called_pending(owner, tolerations):
+    snapshot = cluster(*NODES, pod("web-0", "a", owner, tolerations=tolerations))
+    result = ks.what_if(snapshot, {"changes": [{"outage": "a"}]}, workers=1)
+    assert [item["stuckOn"] for item in result.to_dict()["scenarios"][0]["pods"]] == ["a"]
+    assert "after the change: 1 pod stuck on an unreachable node" in str(result)
