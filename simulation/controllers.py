@@ -70,8 +70,8 @@ class Controllers:
         self._disruptions = disruptions
         self._owned_pods = OwnedPods(world)
         self._vacancies = Vacancies(world.owners, world.objects.by_key(Pod), world.gates)
-        self.jobs = Jobs(pod_groups)
-        self.operators = Operators(world, disruptions, self._owned_pods, self.jobs)
+        self.jobs = Jobs(world, pod_groups)
+        self.operators = Operators(world, disruptions, self._owned_pods)
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[WorkloadKey, dict[str, None]] = {}  # by their Deployment
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
@@ -118,7 +118,7 @@ class Controllers:
             self._owned_pods.deleted(item)
         elif old is None and isinstance(new, Job):
             self.jobs.begin(new)
-            self.operators.deletions.failures.pop(new.key, None)
+            self.operators.deletions.index_failures.pop(new.key, None)
         elif isinstance(old, RollingWorkload) and isinstance(new, RollingWorkload):
             self._owned_pods.edited(old, new)
             self._rolling.add((new.kind, new.key))
@@ -248,7 +248,7 @@ class Controllers:
         surplus = surplus_pods(job, pods[::-1])
         self.operators.dismissed.update(pod.key for pod in surplus)  # they use no retries
         self._delete_pods(surplus)
-        self._create_pods(job, self._vacancies.of(job, pods, done=self.jobs.progress[job.key].done_indexes))
+        self._create_pods(job, self._vacancies.of(job, pods))
 
     def _reconcile_nodes(self, item: DaemonSet, names: Iterable[str]) -> None:
         """Create a DaemonSet's missing pods on some nodes, and delete those that should not be there."""

@@ -7,7 +7,6 @@ The *translator*, `Scenario.translate`, takes a snapshot and the objects that ha
 the snapshot with native pod groups for the gangs, and with the pods of the new jobs.
 """
 
-from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.custom import CustomResource
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.kinds import qualified_kind
@@ -111,7 +110,6 @@ class TranslatedGangs:
             scenario.snapshot,
             world.now,
             pods=tuple(filter(_may_be_member, world.objects.all(Pod))),
-            jobs=tuple(map(self._controllers.jobs.with_status, world.objects.all(Job))),
             custom_resources=tuple((self._custom | starting).values()),
             notes=(),
         )

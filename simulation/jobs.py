@@ -3,65 +3,50 @@
 Source: kubernetes pkg/controller/job.
 """
 
-from collections import defaultdict
-from dataclasses import dataclass, field
+from collections import Counter
 
 from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup
-from ..models.lifecycle.jobs import has_ended
+from ..models.lifecycle.jobs import has_ended, with_index
 from ..models.lifecycle.owners import with_spec, with_status
 from .pod_groups import PodGroups
-
-
-@dataclass
-class _Progress:
-    """The progress of one Job. It is `admitted` if it is suspended, but Kueue has resumed it."""
-
-    succeeded: int = 0
-    ended: bool = False
-    admitted: bool = False
-    succeeded_in_input: int = 0
-    done_indexes: set[str] = field(default_factory=set)
+from .world import World
 
 
 class Jobs:
-    """Counts the successes of Jobs. `progress` has each Job's, by key."""
+    """Records the successes of Jobs in their status; `Deletions` records their failures."""
 
-    def __init__(self, groups: PodGroups) -> None:
+    def __init__(self, world: World, groups: PodGroups) -> None:
+        self._world = world
         self._groups = groups
-        self.progress: dict[str, _Progress] = defaultdict(_Progress)
+        self._admitted: set[str] = set()  # the Jobs that are suspended, but that Kueue has resumed
+        self._succeeded_in_input: Counter[str] = Counter()
 
     def begin(self, job: Job) -> None:
-        """Take a new Job's progress from its status, and forget any earlier Job of the same name."""
-        self.progress[job.key] = _Progress(job.status.succeeded, has_ended(job))
+        """Forget any earlier Job with the name of a new one."""
+        self._admitted.discard(job.key)
+        del self._succeeded_in_input[job.key]
 
     def pod_changed(self, job: Job, old: Pod | None, new: Pod | None) -> None:
         """Count a pod's success."""
-        progress = self.progress[job.key]
-        if new is not None and new.status.phase == "Succeeded":
-            if old is None:  # the Job's status may count this pod already
-                progress.succeeded_in_input += 1
-                progress.succeeded = max(progress.succeeded, progress.succeeded_in_input)
-            elif not old.is_terminal:
-                progress.succeeded += 1
-            progress.done_indexes.add(new.metadata.annotations.get(COMPLETION_INDEX, ""))
+        if new is None or new.status.phase != "Succeeded" or (old and old.is_terminal):
+            return
+        succeeded = job.status.succeeded + 1
+        if old is None:  # the Job's status may count this pod already
+            self._succeeded_in_input[job.key] += 1
+            succeeded = max(job.status.succeeded, self._succeeded_in_input[job.key])
+        indexes = with_index(job.status.completed_indexes, new.metadata.annotations.get(COMPLETION_INDEX, ""))
+        self._world.update_job(job, with_status(job, succeeded=succeeded, completed_indexes=indexes))
 
     def effective(self, job: Job, pods: list[Pod]) -> Job:
-        """Return a Job as its controller acts on it: with its progress and group, and empty if stopped."""
-        progress = self.progress[job.key]
+        """Return a Job as its controller acts on it: with its group, and empty if stopped."""
         active = (pod for pod in pods if not (pod.is_terminal or pod.is_terminating))
         if job.spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
-            progress.admitted = True
+            self._admitted.add(job.key)
         if (group := self._groups.of_job(job)) is not None:
             template = with_spec(job.spec.template, scheduling_group=PodSchedulingGroup(pod_group_name=group))
             job = with_spec(job, template=template)
-        if progress.ended or (job.spec.suspend and not progress.admitted):
+        if has_ended(job) or (job.spec.suspend and job.key not in self._admitted):
             return with_spec(job, parallelism=0)
-        return with_spec(self.with_status(job), suspend=False)
-
-    def with_status(self, job: Job) -> Job:
-        """Return a Job with the number of its pods that have succeeded so far."""
-        if not (done := self.progress[job.key].succeeded):
-            return job
-        return with_status(job, succeeded=done)
+        return with_spec(job, suspend=False)

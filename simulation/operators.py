@@ -12,10 +12,8 @@ from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.deletions import Deletions
 from ..models.lifecycle.owners import owner_key
-from ..models.lifecycle.scaling import place_of
 from .agenda import LATE, NORMAL
 from .disruptions import Disruptions, is_deletion
-from .jobs import Jobs
 from .owned_pods import OwnedPods, WorkloadKey, template_of
 from .world import World
 
@@ -26,16 +24,15 @@ if TYPE_CHECKING:
 class Operators:
     """Replaces and restarts pods. `resources` has the current custom resources, by kind and key."""
 
-    def __init__(self, world: World, disruptions: Disruptions, owned: OwnedPods, jobs: Jobs) -> None:
+    def __init__(self, world: World, disruptions: Disruptions, owned: OwnedPods) -> None:
         self._world = world
         self._disruptions = disruptions
         self._owned = owned
-        self._jobs = jobs
         self.resources: dict[tuple[str, str], CustomResource] = {
             (qualified_kind(item), item.key): item for item in world.scenario.snapshot.custom_resources
         }
         self.ended: set[WorkloadKey] = set()  # workloads that were deleted or have failed
-        self.deletions = Deletions(world.owners, self.resources.values())
+        self.deletions = Deletions(world.owners, self.resources.values(), update_job=world.update_job)
         self.dismissed: set[str] = set()  # pods that their own group deletes, which has no further effects
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
@@ -65,16 +62,12 @@ class Operators:
         effects = self.deletions.record(
             [pod], disruption=lost_node or target is not None, preemption=preemption
         )
-        if isinstance(job, Job) and effects.failed_indexes:
-            self._jobs.progress[job.key].done_indexes.add(place_of(job, pod))
-        elif isinstance(job, Job) and effects.ended:
+        if isinstance(job, Job) and effects.ended:
             world.record.note(f"Job {job.key} fails: evictions have used up its retries")
         for key in sorted(effects.restarted | effects.ended):
             other = world.pod(key) or pod
             if key in effects.ended:
                 self.ended.add(owner_key(other))
-                if isinstance(failed := world.owners.of(other), Job):
-                    self._jobs.progress[failed.key].ended = True
             if other.key != pod.key:
                 self.dismissed.add(key)
                 world.agenda.after(0, self._disruptions.delete, NORMAL, other)

@@ -19,6 +19,7 @@ from ..framework.queue.handlers import EventHandlers
 from ..framework.queue.scheduling_queue import SchedulingQueue
 from ..models.inputs.scenario import Scenario
 from ..models.kubernetes.admission_policies import LimitRange, RuntimeClass
+from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod, PodSpec
@@ -164,8 +165,15 @@ class World:
             item = self._admission.group(item)
         elif isinstance(item, CompositePodGroup) and old is None:
             item = self._admission.composite(item)
+        elif isinstance(item, Job) and isinstance(old, Job):  # an edit keeps its progress
+            item = item.model_copy(update={"status": old.status})
         if item is not old:
             self.change(old, item)
+
+    def update_job(self, old: Job, new: Job) -> None:
+        """Store a Job's new status. Listeners receive only the change of the pod that caused it."""
+        self._handlers.change(old, new)
+        self.owners.record_change(old, new)
 
     def create(self, template: Pod, name: str, annotations: dict[str, str]) -> None:
         """Add a copy of a template pod with a new name and annotations."""

@@ -52,7 +52,7 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
     queues_changed = changed.snapshot.custom_resources is not snapshot.custom_resources
     if snapshot.quotas:  # HAMi's come from ResourceQuotas
         queues_changed |= changed.snapshot.resource_quotas != snapshot.resource_quotas
-    pods_or_profiles_changed = any(
+    pods_or_profiles_changed = changed.new_pods or any(
         isinstance(item, changes.ScaleWorkload | changes.UseProfile) for item in change_set.changes
     )
     if queues_changed or pods_or_profiles_changed or _affects_admission(snapshot, changed.snapshot):

@@ -13,13 +13,16 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
 from ...models.kubernetes.admission import PriorityClasses, admit
+from ...models.kubernetes.affinity import Affinity
+from ...models.kubernetes.controllers import Job
 from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_workload, upstream_path
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.field_paths import PathError
-from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.kube_version import KubeVersion
+from ...models.kubernetes.pod import Pod, PodSpec
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.kubernetes.workload_kinds import KindTable
-from ...models.lifecycle.owners import Owners, as_pod_owner
+from ...models.lifecycle.owners import Owners, as_pod_owner, with_replicas
 from ...models.validation import check, read, title
 from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
@@ -31,6 +34,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ...models.inputs.changes import ChangedCluster, Patch, SetField
+    from ...models.snapshot import Snapshot
 
 # One part of a path: a name, in which a backslash escapes a character, and any list indices after it.
 _PART: Final = re.compile(r"((?:\\.|[^.\[\]\\])+)((?:\[\d+\])*)(?:\.|$)")
@@ -167,19 +171,48 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
     notes = list(changed.notes)
     # An edited template starts a rollout, for which the first original is kept. The raw templates are
     # compared, because a field that the model drops, such as an annotation, starts one too.
-    owner = as_pod_owner(old, kinds)
+    owner, edited = as_pod_owner(old, kinds), as_pod_owner(new, kinds)
     if owner and owner.spec.template and _template(raw) != _template(old.to_manifest()):
         originals = {(old.kind, old.key): owner.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
+        if kinds.row_of(old).template_edit == "rejected" and not _is_mutable(changed.snapshot, old, new):
+            notes.append(
+                f"{title(old)}: the API server rejects this edit of the template; to apply it, delete the "
+                f"{old.kind} and create it again, which restarts all its pods"
+            )
     elif new == old:
         notes.append(f"{title(old)}: the change does not affect scheduling")
     changed = replace(
         changed, snapshot=with_object(changed.snapshot, old, new), notes=tuple(dict.fromkeys(notes))
     )
-    if owner and (edited := as_pod_owner(new, kinds)) and desired_pods(edited) != desired_pods(owner):
+    if isinstance(new, Job) and new.spec.suspend != old.spec.suspend:
+        return resized(changed, with_replicas(new, 0) if new.spec.suspend else new, desired_pods(new))
+    if owner and edited and desired_pods(edited) != desired_pods(owner):
         is_managed = Owners(changed.snapshot).of(edited)  # its controller restores the count
         return changed if is_managed else resized(changed, edited, desired_pods(edited))
     return changed
+
+
+def _is_mutable(snapshot: Snapshot, old: object, new: object) -> bool:
+    """Whether an edit changes only those parts of a template that a suspended Job may change.
+
+    Source: kubernetes pkg/apis/batch/validation (validatePodTemplateUpdate); KEP-2926, KEP-5440.
+    """
+    if not (isinstance(old, Job) and isinstance(new, Job) and old.spec.suspend) or old.status.active:
+        return False
+    excluded: dict[str, Any] = dict.fromkeys(
+        ("node_selector", "tolerations", "scheduling_gates", "affinity"), True
+    )
+    if snapshot.kube_version >= KubeVersion.V1_36:
+        excluded["containers"] = excluded["init_containers"] = {"__all__": {"resources"}}
+    elif old.status.succeeded or old.status.failed:  # it must never have started
+        return False
+
+    def immutable_parts(spec: PodSpec) -> object:
+        affinity = spec.affinity or Affinity()
+        return spec.model_dump(exclude=excluded), affinity.pod_affinity, affinity.pod_anti_affinity
+
+    return immutable_parts(old.spec.template.spec) == immutable_parts(new.spec.template.spec)
 
 
 def _template(raw: Mapping[str, Any]) -> Any:

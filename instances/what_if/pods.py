@@ -6,16 +6,16 @@ longer wanted.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ...models.kubernetes.meta import Condition
+from ...models.kubernetes.controllers import Job
 from ...models.lifecycle.daemons import is_daemon
 from ...models.lifecycle.deletions import Deletions
 from ...models.lifecycle.operator_budgets import stops_with_node
 from ...models.lifecycle.owners import Owners, owner_key, with_status
 from ...models.lifecycle.pod_removal import fate_of, not_replaced, without_pods
-from ...models.lifecycle.scaling import place_of
 from ..parsing.objects import first_few
 from .references import find
 from .workloads import with_missing_pods
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ...models.inputs.changes import ChangedCluster, DeletePod
-    from ...models.kubernetes.controllers import Job
     from ...models.kubernetes.pod import Pod
 
 
@@ -63,13 +62,8 @@ def delete_and_recreate_pods(
     fates.update(dict.fromkeys(reasons, "lost"))
     recreated = {pod.key: pod.spec.node_name or "" for pod in pods if fates[pod.key] == "again"}
     gone = fates.keys() - recreated.keys()
-    failed = {owner_key(pod) for pod in pods if pod.key in effects.ended}
-    indexes: dict[str, list[str]] = {job.key: [] for job in before.jobs}  # those that fail
-    for pod in pods:
-        if pod.key in effects.failed_indexes and (job := owners.of(pod)) and place_of(job, pod):
-            indexes[job.key].append(place_of(job, pod))
-    jobs = [_with_failures(job, deletions.failures[job.key], indexes[job.key], failed) for job in before.jobs]
-    snapshot = replace(without_pods(before, gone, recreated), jobs=tuple(jobs))
+    jobs = tuple(item for item in owners.workloads.values() if isinstance(item, Job))  # with their failures
+    snapshot = replace(without_pods(before, gone, recreated), jobs=jobs)
     notes = [
         f"{first_few([key for key in reasons if reasons[key] == reason])}: lost, because {reason}"
         for reason in dict.fromkeys(reasons.values())
@@ -89,19 +83,9 @@ def delete_and_recreate_pods(
         removed=(*changed.removed, *(key for key, fate in fates.items() if fate == "removed")),
         notes=(*changed.notes, *notes),
     )
-    next_indexes = [(job, len(indexes[job.key])) for job in jobs if indexes[job.key]]
+    failed_indexes = Counter(owner_key(pod) for pod in pods if pod.key in effects.failed_indexes)
+    next_indexes = [(owners.workloads[key], count) for key, count in failed_indexes.items()]
     return with_missing_pods(changed, next_indexes) if next_indexes else changed
-
-
-def _with_failures(
-    job: Job, failures: int, indexes: list[str], failed_jobs: Collection[tuple[str, str]]
-) -> Job:
-    """Record deletions in a Job's status, where later changes see them."""
-    if (job.kind, job.key) in failed_jobs:
-        return with_status(job, conditions=(Condition(type="Failed", status="True"),))
-    if indexes:
-        job = with_status(job, failed_indexes=",".join(filter(None, (job.status.failed_indexes, *indexes))))
-    return with_status(job, failed=job.status.failed + failures) if failures else job
 
 
 def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:

@@ -187,6 +187,7 @@ class JobSpec(KubeModel):
     managed_by: str | None = None
     backoff_limit: Int32 | None = None
     backoff_limit_per_index: Int32 | None = None
+    max_failed_indexes: Int32 | None = None
     pod_failure_policy: PodFailurePolicy | None = None
     pod_replacement_policy: str | None = None
     selector: SharedSelector = None

@@ -57,9 +57,7 @@ _UNREAD: Final = {
         "chapAuthDiscovery chapAuthSession fsType initiatorName iscsiInterface portals secretRef"
     ),
     "ImageVolumeSource": "pullPolicy",
-    "JobSpec": (
-        "activeDeadlineSeconds manualSelector maxFailedIndexes successPolicy ttlSecondsAfterFinished"
-    ),
+    "JobSpec": "activeDeadlineSeconds manualSelector successPolicy ttlSecondsAfterFinished",
     "JobStatus": "completionTime ready startTime terminating uncountedTerminatedPods",
     "KubeSchedulerConfiguration": (
         "clientConnection delayCacheUntilActive enableContentionProfiling enableProfiling extenders "

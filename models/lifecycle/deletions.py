@@ -4,16 +4,16 @@ Sources: kubernetes pkg/controller/job; kubernetes-sigs/jobset pkg/controllers/f
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Container, Iterable
+from collections.abc import Callable, Collection, Container, Iterable
 from typing import NamedTuple
 
-from ..kubernetes.controllers import Job
+from ..kubernetes.controllers import Job, JobStatus
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.pod import Pod
 from ..kubernetes.workload_units import workload_units
 from ..plan import Plan
 from ..snapshot import Snapshot
-from .jobs import fails_index, job_retries_left
+from .jobs import after_deletion, as_failed, has_ended
 from .owners import Owners, is_built_in, owner_key
 from .restarts import restart_scope, restarts_among
 
@@ -37,14 +37,22 @@ class DeletionEffects(NamedTuple):
 
 
 class Deletions:
-    """Follows the deletions in a cluster. `failures` counts the retries that they use, by Job key."""
+    """Follows the deletions in a cluster, and records them in the status of the Jobs in `owners`.
+
+    `update_job` replaces a Job there; a caller that stores Jobs elsewhere too supplies its own.
+    """
 
     def __init__(
-        self, owners: Owners, resources: Collection[CustomResource], pods: Iterable[Pod] = ()
+        self,
+        owners: Owners,
+        resources: Collection[CustomResource],
+        pods: Iterable[Pod] = (),
+        update_job: Callable[[Job, Job], None] | None = None,
     ) -> None:
         self._owners = owners
         self._resources = resources
-        self.failures: Counter[str] = Counter()
+        self._update_job = update_job or owners.record_change
+        self.index_failures: dict[str, Counter[str]] = defaultdict(Counter)  # by Job key
         self._pods_by_scope: dict[str, dict[str, Pod]] = defaultdict(dict)
         scopes: dict[object, str] = {}  # replicas share theirs
         for pod in pods:
@@ -86,8 +94,8 @@ class Deletions:
     ) -> DeletionEffects:
         """Count the deletion of some pods, and return its effects.
 
-        `disruption` is as in `retries_left`. `stuck` are the keys of pods that stay Terminating and so keep
-        their places: they restart their groups, but have not failed yet.
+        `disruption` is as in `after_deletion`. `stuck` are the keys of pods that stay Terminating and so
+        keep their places: they restart their groups, but have not failed yet.
         """
         owners = self._owners
         deleted = list(filter(owners.holds_place, deleted))
@@ -96,11 +104,13 @@ class Deletions:
             if isinstance(job := owners.of(pod), Job) and pod.key not in stuck:
                 if preemption and (job.spec.suspend or pod.spec.queueing):
                     continue  # a queue preempts a Job by suspending it
-                retries = job_retries_left(job, disruption=disruption)
-                self.failures[job.key] += retries is not None
-                if retries is not None and self.failures[job.key] > retries:
+                if pod.is_terminating and has_ended(job):
+                    continue  # the Job itself has deleted it
+                updated = after_deletion(job, pod, self.index_failures[job.key], disruption=disruption)
+                self._update_job(job, updated)
+                if has_ended(updated):
                     failed_jobs.add(owner_key(pod))
-                elif fails_index(job, pod, disruption=disruption):
+                elif updated.status.failed_indexes != job.status.failed_indexes:
                     effects.failed_indexes.add(pod.key)
         if not failed_jobs and not any(map(self._may_restart_others, deleted)):
             return effects  # without a pass over the other pods of a large Job
@@ -116,10 +126,15 @@ class Deletions:
             if unit.restarts_together:
                 effects.ended.difference_update(keys)
                 effects.restarted.update(keys)
-                for pod in unit.pods:
-                    self.failures.pop(owner_key(pod)[1], None)
+                effects.failed_indexes.difference_update(keys)
             else:
                 effects.ended.update(keys)
+            for job in {
+                each.key: each for each in map(owners.of, unit.pods) if isinstance(each, Job)
+            }.values():
+                restarted = job.model_copy(update={"status": JobStatus()})
+                self._update_job(job, restarted if unit.restarts_together else as_failed(job))
+                self.index_failures.pop(job.key, None)
         keys = {pod.key for pod in deleted}
         while keys:  # a pod that restarts may own others
             groups = {restarts.restarted_with.get(key, ()) for key in keys}

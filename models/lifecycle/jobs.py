@@ -1,4 +1,4 @@
-"""How many evictions a Job survives. An evicted pod counts as failed unless a rule ignores it.
+"""A Job's progress, and how many evictions it survives. An evicted pod fails unless a rule ignores it.
 
 Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go).
 """
@@ -10,11 +10,12 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from ..kubernetes.annotations import INDEX_FAILURES
+from ..kubernetes.annotations import COMPLETION_INDEX, INDEX_FAILURES
 from ..kubernetes.controllers import Job, PodFailureRule
 from ..kubernetes.label_selectors import int64
+from ..kubernetes.meta import Condition
 from ..kubernetes.pod import Pod
-from .owners import Owners
+from .owners import Owners, with_status
 
 INDEX_INTERVAL: Final = re.compile(r"([0-9]{1,18})(?:-([0-9]{1,18}))?")
 _DEFAULT_BACKOFF_LIMIT: Final = 6
@@ -23,26 +24,48 @@ _KILLED: Final = (137, 143)  # exit codes after SIGKILL and SIGTERM
 _END_CONDITIONS: Final = ("Complete", "Failed", "SuccessCriteriaMet", "FailureTarget")
 
 
-def retries_left(job: Job, pod: Pod, *, disruption: bool = True) -> int | None:
-    """Return how many more evictions a Job tolerates, None for any; 0 if `pod` would fail it or its index.
+def retries_left(job: Job, pod: Pod) -> int | None:
+    """Return how many more evictions a Job tolerates, None for any; 0 if `pod` would fail it or its index."""
+    action = _action(job, disruption=True)
+    return 0 if _fails_index(job, action, _earlier_failures(pod)) else _job_retries_left(job, action)
 
-    Without `disruption`, they are plain deletions, which do not set the condition DisruptionTarget.
+
+def after_deletion(job: Job, pod: Pod, index_failures: Counter[str], *, disruption: bool) -> Job:
+    """Record a pod's deletion in its Job's status, and in `index_failures`, the Job's failures by index.
+
+    Without `disruption`, it is a plain deletion, which does not set the condition DisruptionTarget.
     """
-    if fails_index(job, pod, disruption=disruption):
-        return 0
-    return job_retries_left(job, disruption=disruption)
+    action, index = _action(job, disruption=disruption), pod.metadata.annotations.get(COMPLETION_INDEX, "")
+    if action == "Ignore":
+        return job
+    fails = _job_retries_left(job, action) == 0
+    failures = max(index_failures[index], _earlier_failures(pod))
+    index_failures[index] = failures + 1
+    if _fails_index(job, action, failures):
+        job = with_status(job, failed_indexes=with_index(job.status.failed_indexes, index))
+        if (limit := job.spec.max_failed_indexes) is not None:
+            fails |= sum(map(len, _intervals(job.status.failed_indexes))) > limit
+    return with_status(as_failed(job) if fails else job, failed=job.status.failed + 1)
 
 
-def fails_index(job: Job, pod: Pod, *, disruption: bool) -> bool:
-    """Whether a Job gives up a pod's completion index once the pod is deleted."""
-    action, limit = _action(job, disruption=disruption), job.spec.backoff_limit_per_index
-    failures = int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0
+def as_failed(job: Job) -> Job:
+    """Return a Job with the condition Failed."""
+    return with_status(job, conditions=(Condition(type="Failed", status="True"),))
+
+
+def _earlier_failures(pod: Pod) -> int:
+    return int64(pod.metadata.annotations.get(INDEX_FAILURES, "0")) or 0
+
+
+def _fails_index(job: Job, action: str, failures: int) -> bool:
+    """Whether a Job gives up a completion index that has had some `failures` before this one."""
+    limit = job.spec.backoff_limit_per_index
     return action == "FailIndex" or (action == "Count" and limit is not None and failures >= limit)
 
 
-def job_retries_left(job: Job, *, disruption: bool) -> int | None:
+def _job_retries_left(job: Job, action: str) -> int | None:
     """Return how many more deletions a Job as a whole tolerates; None for any."""
-    spec, action = job.spec, _action(job, disruption=disruption)
+    spec = job.spec
     if action == "FailJob":
         return 0
     if action == "Ignore" or (spec.backoff_limit_per_index is not None and spec.backoff_limit is None):
@@ -100,17 +123,32 @@ def desired_pods(job: Job, succeeded: int, active: int) -> int:
 
 
 def unfinished_indexes(job: Job) -> Iterator[int]:
-    """Yield the indexes that a Job's status lists neither as completed nor as failed, in order.
-
-    Like the controller, this ignores a malformed interval.
-    """
-    parts = f"{job.status.completed_indexes or ''},{job.status.failed_indexes or ''}".split(",")
-    matches = map(INDEX_INTERVAL.fullmatch, parts)
+    """Yield the indexes that a Job's status lists neither as completed nor as failed, in order."""
     start, end = 0, job.spec.completions or 0
-    for first, last in sorted((int(match[1]), int(match[2] or match[1])) for match in matches if match):
-        yield from range(start, min(first, end))
-        start = max(start, first, last + 1)
+    for interval in _intervals(job.status.completed_indexes, job.status.failed_indexes):
+        yield from range(start, min(interval.start, end))
+        start = interval.stop
     yield from range(start, end)
+
+
+def with_index(indexes: str | None, index: str) -> str | None:
+    """Add an index to a list such as `1,3-5`."""
+    parts = (
+        f"{each[0]}-{each[-1]}" if len(each) > 1 else str(each[0]) for each in _intervals(indexes, index)
+    )
+    return ",".join(parts) or None
+
+
+def _intervals(*lists: str | None) -> list[range]:
+    """Return the union of some lists of indexes. Like the controller, this ignores a malformed interval."""
+    matches = map(INDEX_INTERVAL.fullmatch, ",".join(filter(None, lists)).split(","))
+    merged: list[range] = []
+    for first, last in sorted((int(match[1]), int(match[2] or match[1])) for match in matches if match):
+        if merged and first <= merged[-1].stop:
+            merged[-1] = range(merged[-1].start, max(merged[-1].stop, last + 1))
+        elif first <= last:
+            merged.append(range(first, last + 1))
+    return merged
 
 
 def job_labels(job: Job) -> dict[str, str]:

@@ -75,13 +75,8 @@ class Vacancies:
     pod_keys: Container[str]
     gates: FeatureGates
 
-    def of(
-        self, item: PodOwner, pods: Collection[Pod], nodes: Iterable[Node] = (), done: Container[str] = ()
-    ) -> Iterator[str]:
-        """Yield the place of each pod that a workload with `pods` lacks.
-
-        A DaemonSet considers `nodes`. `done` are a Job's finished indexes that its status does not list.
-        """
+    def of(self, item: PodOwner, pods: Collection[Pod], nodes: Iterable[Node] = ()) -> Iterator[str]:
+        """Yield the place of each pod that a workload with `pods` lacks. A DaemonSet considers `nodes`."""
         if isinstance(item, StatefulSet):
             return (str(k) for k in ordinals_of(item) if f"{item.key}-{k}" not in self.pod_keys)
         counted = list(filter(self.owners.holds_place, pods))
@@ -100,4 +95,4 @@ class Vacancies:
             return repeat("", missing)
         used = {place_of(item, pod) for pod in (*succeeded, *counted)}
         indexes = map(str, unfinished_indexes(item))
-        return islice((index for index in indexes if index not in used and index not in done), missing)
+        return islice((index for index in indexes if index not in used), missing)
