@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field, replace
-from itertools import count, islice
+from itertools import chain, count, islice
 from typing import TYPE_CHECKING
 
 from ...framework.build import build_cluster
@@ -202,8 +202,13 @@ class _RolloutSimulator:
             if progress.outdated.get(progress.place(pod)) is not pod:  # its node is to have no such pod
                 self._delete(pod)
         members = {pod.key: pod for pod in (*rollout.old, *others)}
+        # A StatefulSet lacks only pods that admission has rejected, and updates none until they exist.
+        vacancies = Vacancies(self._factory.owners, self._used_keys, self.snapshot.feature_gates)
+        rejected = list(vacancies.of(item, ())) if isinstance(item, StatefulSet) else []
         counts = None
-        while counts != (counts := (len(self.created), len(self.deleted), len(progress.unready))):
+        while not rejected and counts != (
+            counts := (len(self.created), len(self.deleted), len(progress.unready))
+        ):
             for pod in progress.to_delete():
                 self._delete(pod)
                 progress.record_deletion(pod)
@@ -213,16 +218,17 @@ class _RolloutSimulator:
                     progress.record_creation(pod)
             at_risk = progress.unready | {key: members[key] for key in self._schedule() if key in members}
             progress.unready = {key: pod for key, pod in at_risk.items() if not self._is_ready(pod)}
-        desired = len(rollout.new) + len(rollout.current)
+        desired = len(rollout.new) + len(rollout.current) + len(rejected)
         created = (pod for pod in rollout.new if pod.key in self.created)
         updated = sum(map(self._is_ready, (*rollout.current, *created)))
+        reasons = (f"{item.key}-{place} is rejected by admission" for place in rejected)
         return Rollout(
             workload=f"{item.kind} {item.key}",
             completes=updated == desired,
             desired=desired,
             updated=updated,
             ready=updated + sum(map(self._is_ready, (*rollout.held, *progress.outdated.values()))),
-            reason=next(self._reasons(rollout, progress), ""),
+            reason=next(chain(reasons, self._reasons(rollout, progress)), ""),
         )
 
     def _reasons(self, rollout: _RolloutState, progress: RolloutProgress) -> Iterator[str]:

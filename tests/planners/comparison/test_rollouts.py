@@ -398,3 +398,9 @@ def test_expand_creates_the_surge_pod_of_a_rollout_if_the_quota_allows_it(max_po
     deployment = workload("Deployment", "web", replicas=2)
     objects = [node("n1"), deployment, old_set, new_set, *running, quota(pods=str(max_pods))]
     assert len(snapshot_of(objects, expand=True).pods) == len(running) + created
+
+
+def test_a_stateful_set_updates_no_pod_while_a_quota_rejects_a_missing_one():
+    item = workload("StatefulSet", "web", replicas=2)
+    snapshot = cluster(node("n1"), item, pod("web-0", "n1", "StatefulSet/web"), quota(pods="1"))
+    assert outcome(snapshot, kind="sts") == hangs(updated=0, ready=1)
