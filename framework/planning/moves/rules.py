@@ -90,6 +90,10 @@ class MoveRules:
         }
         self._nominated_nodes = frozenset(self.nominees.values())
 
+    def coupled_pods(self) -> set[int]:
+        """Return the pods that cannot move alone, because they share a volume or their group moves whole."""
+        return {pod for pods in (*self.volume_sharers, *self.evicted_together) for pod in pods}
+
     def replacement_of(self, pod: int) -> int:
         """Return a pod's replacement. A replacement that moves again keeps its own index."""
         return self.replacement_by_pod.get(pod, pod)

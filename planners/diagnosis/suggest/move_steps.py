@@ -118,7 +118,7 @@ def _evictable(cluster: Cluster, pods: list[int]) -> Iterator[int]:
     keys = {cluster.pods[v].key for v in pods}
     move_cluster = move_cluster_from(cluster, MoveOptions(), lambda pod, node: pod in keys)
     rules, state = move_cluster.rules, State.initial(move_cluster.cluster)
-    coupled = {v for members in (*rules.volume_sharers, *rules.evicted_together) for v in members}
+    coupled = rules.coupled_pods()
     without_node = []
     for v in pods:
         if v in rules.replacement_by_pod and v not in coupled and rules.allowances.may_evict(state, v):

@@ -7,12 +7,14 @@ by 2k + 1 when a pod arrives, then by 2k + 3. The bound pairs the largest decrea
 then the second of each, and so on, for as long as a pair lowers the sum. For loads of 5 and 1, the pairs are
 (9, 3) and (7, 5), so the sum falls from 26 to 20 and to 18.
 
-Unmovable pods stay, and a node accepts pods up to its slots if it is feasible for any movable class. All
-other rules are relaxed, so the bound is valid for every plan.
+Pairs are formed within each *pool*, a set of nodes that no pod can enter or leave. Unmovable pods stay, and a
+node accepts pods up to its slots if it is feasible for any movable class. All other rules are relaxed, so the
+bound is valid for every plan.
 """
 
 from __future__ import annotations
 
+from itertools import accumulate
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -35,19 +37,21 @@ def min_squared_loads(problem: Problem, max_moves: int) -> list[int]:
     fixed = np.bincount(problem.state.node_of[list(problem.fixed_pods)], minlength=cluster.n_nodes)
     loads = fixed + movable
     can_receive = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for index in movable_by_class(problem):
-        can_receive |= problem.classes[index].mask
+    pool_of = np.arange(cluster.n_nodes)
+    for index, victims in movable_by_class(problem).items():
+        mask = problem.classes[index].mask
+        can_receive |= mask
+        linked = np.append(pool_of[mask], pool_of[[v.node for v in victims]])
+        pool_of[np.isin(pool_of, linked)] = linked[0]
     max_moves = min(max_moves, int(movable.sum()))
     slots = np.where(can_receive, np.clip(cluster.allowed_pods - loads, 0, max_moves), 0)
-    gains, costs = [], []  # of each further pod that leaves a node, and of each that arrives
-    for load, n_movable, n_slots in zip(loads.tolist(), movable.tolist(), slots.tolist(), strict=True):
-        gains += [2 * load - 1 - 2 * j for j in range(n_movable)]
-        costs += [2 * load + 1 + 2 * j for j in range(n_slots)]
-    gains.sort(reverse=True)
-    costs.sort()
-    sums_of_squares = [int((loads**2).sum())]
-    for gain, cost in zip(gains[:max_moves], costs[:max_moves], strict=False):
-        if gain <= cost:
-            break
-        sums_of_squares.append(sums_of_squares[-1] - gain + cost)
-    return sums_of_squares
+    changes: list[int] = []  # of the sum, for each pair that lowers it
+    for pool in np.unique(pool_of):
+        gains, costs = [], []  # of each further pod that leaves a node, and of each that arrives
+        for node in np.flatnonzero(pool_of == pool):
+            load = int(loads[node])
+            gains += [2 * load - 1 - 2 * j for j in range(movable[node])]
+            costs += [2 * load + 1 + 2 * j for j in range(slots[node])]
+        pairs = zip(sorted(gains, reverse=True), sorted(costs), strict=False)
+        changes += (cost - gain for gain, cost in pairs if gain > cost)
+    return list(accumulate(sorted(changes)[:max_moves], initial=int((loads**2).sum())))

@@ -19,6 +19,7 @@ from ....solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from ....solver.search.params import DEFAULT, SearchParams
 from ....solver.search.scheduler import schedule
 from ...packing.aggregate.relaxation import AggregateMethod
+from .levelling import Levelling
 from .local_method import LocalMoves
 from .priced_moves import PricedMoves
 from .skew_repair import SkewRepair
@@ -90,7 +91,13 @@ class MoveSearch:
             Neighbourhoods(state),
             LinearRelaxation(state, has_aggregate_bound),
         )
-        methods = [SkewRepair(state), bounds, LocalMoves(state), *PricedMoves(state).methods()]
+        methods = [
+            SkewRepair(state),
+            Levelling(state),
+            bounds,
+            LocalMoves(state),
+            *PricedMoves(state).methods(),
+        ]
         audit = partial(Audit(state.problem.cluster, state.options).check_closed_tiers, state)
         try:
             threads = state.options.workers if state.is_large else 1  # CP-SAT uses the cores of a small round

@@ -115,9 +115,7 @@ class Descent:
         self._moves: list[Move] = []
         self._moved: set[int] = set()
         self._supporters_by_class: dict[int, list[int]] = {}
-        # Pods that cannot move alone, because they share a volume or their group moves whole, are skipped.
-        rules = problem.mobility.rules
-        self._coupled = {pod for pods in (*rules.volume_sharers, *rules.evicted_together) for pod in pods}
+        self._coupled = problem.mobility.rules.coupled_pods()  # these are skipped
         # The constraints that count each running pod or replacement.
         self._constraints_counting: dict[int, list[int]] = defaultdict(list)
         for k, skew in enumerate(self._skews):
