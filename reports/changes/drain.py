@@ -62,21 +62,14 @@ def _verdict(answer: Drain) -> str:
     if answer.verdict == "undecided" and answer.obstacles:
         budgets = listed([str(each.budget) for each in answer.obstacles], 3)
         return f"conditional: blocked unless an operator opens PDB {budgets}"
-    proofs = [each for each in answer.obstacles if not each.operator]
-    if proofs and all(map(_lacks_ready_pods, proofs)):
-        budgets = listed([str(each.budget) for each in proofs], 3)
-        return f"conditional: impossible unless more pods of PDB {budgets} become ready"
+    if answer.verdict == "impossible" and answer.conditions:
+        return "conditional: impossible unless a listed condition changes that"
     if answer.verdict != "possible":
         return _VERDICTS[answer.verdict]
     batches = sum(len(stage.batches) for stage in answer.stages)
     in_batches = f"in {batches} batches" if batches != 1 else "in 1 batch"
     waits = f", {answer.waits} of them waiting until a node is back" if answer.waits else ""
     return f"possible: {count(answer.moves, 'move')} {in_batches}{waits}; every PDB holds at every step"
-
-
-def _lacks_ready_pods(obstacle: Obstacle) -> bool:
-    """Whether a PDB opens once its missing, pending or unready pods are ready."""
-    return any(remedy.field == "healthy" for remedy in obstacle.remedies)
 
 
 def _baseline_summary(baseline: DrainBaseline, nodes: int) -> str:
@@ -144,7 +137,7 @@ def describe_obstacle(obstacle: Obstacle) -> str:
             return f"PDB {obstacle.budget} allows no disruption: {obstacle.sync_failure}"
         case "budget" if obstacle.operator:
             return f"PDB {obstacle.budget} is closed, but the operator of {obstacle.operator} may open it"
-        case "budget" if _lacks_ready_pods(obstacle):
+        case "budget" if any(remedy.field == "healthy" for remedy in obstacle.remedies):
             return f"PDB {obstacle.budget} has too few ready pods"
         case "budget":
             return f"PDB {obstacle.budget} never allows a disruption"

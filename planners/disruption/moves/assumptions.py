@@ -1,24 +1,28 @@
 """Describe the assumptions behind the verdict of a drain, rebalance or consolidation, for its report.
 
 Each assumption is a sentence followed by the objects that it concerns, and is omitted if there are none.
+One that may fail without any action by the user is also a *condition*, which the headline states.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.rules.eviction_budgets import budgets_covering
+from ....framework.rules.eviction_budgets import budgets_covering, possible_gains
 from ....framework.rules.protection import protected_nodes
 from ....models.kubernetes.workload_kinds import KindTable
+from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.lifecycle.operator_budgets import budget_opening_controller
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.unreplaced import unready_predecessors
+from ....models.plan_model import VerdictCondition
 from ...assumptions import assumption_about, of_new_pods, workloads_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....framework.planning.moves.moving import MoveCluster
+    from ....models.results.drain import Obstacle
     from ....models.snapshot import Snapshot
     from .task import DrainTask
 
@@ -129,3 +133,57 @@ def drain_assumptions(snapshot: Snapshot, task: DrainTask, *, possible: bool) ->
             "operators open their PDBs, as they do if the data or the virtual machine can move",
             workloads_of(pod for pod in on_drained_nodes if budget_opening_controller(kinds, pod)),
         )
+
+
+def operator_condition(obstacle: Obstacle) -> VerdictCondition:
+    """Return the condition for a closed PDB that an operator may open."""
+    cause = f"PDB {obstacle.budget} is closed, but the operator of {obstacle.operator} may open it"
+    return VerdictCondition(cause=cause, pods=obstacle.pods)
+
+
+def drain_conditions(task: DrainTask, obstacles: Sequence[Obstacle]) -> tuple[VerdictCondition, ...]:
+    """Return the changes in PDBs that may lift a drain's obstacles; nothing if a proof holds regardless."""
+    if not obstacles:
+        return ()
+    by_operator = {each.budget: operator_condition(each) for each in obstacles if each.operator}
+    extra = _disruptions_once_ready(task)
+
+    def conditions(obstacle: Obstacle) -> list[VerdictCondition]:
+        if obstacle.budget in by_operator:
+            return [by_operator[obstacle.budget]]
+        return [
+            VerdictCondition(cause=f"more pods of PDB {key} may become ready", pods=obstacle.pods)
+            for key in _budgets_that_may_lift(obstacle, extra)
+        ]
+
+    by_proof = [conditions(each) for each in obstacles if each.kind != "room"]
+    # The capacity obstacles form one proof: a rolling drain can begin if any one of them is lifted.
+    if capacity := [each for each in obstacles if each.kind == "room"]:
+        by_proof.append([item for each in capacity for item in conditions(each)])
+    return tuple(dict.fromkeys(item for proof in by_proof for item in proof)) if all(by_proof) else ()
+
+
+def _disruptions_once_ready(task: DrainTask) -> dict[str, int]:
+    """Return by PDB how many more disruptions it would allow than the proofs assume, with all pods ready."""
+    cluster, extra = task.move_cluster.cluster, {}
+    gains = possible_gains(cluster, task.pods)
+    for budget in (budget for i in task.pods for budget in budgets_covering(cluster, i)):
+        source = budget.source
+        unready = source.status.expected_pods - source.status.current_healthy
+        extra[budget.key] = disruptions_allowed(source, unready) - disruptions_allowed(
+            source, gains[budget.index]
+        )
+    return {key: number for key, number in extra.items() if number > 0}
+
+
+def _budgets_that_may_lift(obstacle: Obstacle, extra: Mapping[str, int]) -> list[str]:
+    """Return the PDBs whose `extra` disruptions would invalidate an obstacle's proof."""
+    key, shortage = obstacle.budget, obstacle.shortage
+    if key is None:
+        return list(extra) if obstacle.kind == "order" else []
+    if obstacle.kind == "budget":
+        return [key] if any(remedy.field == "healthy" for remedy in obstacle.remedies) else []
+    fitting = obstacle.fit or 0
+    if shortage is not None:  # a sum of requests shows only that not all pods fit
+        fitting = shortage.free if shortage.resource == "pods" else obstacle.needed - 1
+    return [key] if obstacle.needed - extra.get(key, 0) <= fitting else []

@@ -26,7 +26,7 @@ from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...interruption import Interruption
-from .assumptions import drain_assumptions
+from .assumptions import drain_assumptions, drain_conditions
 from .drain_steps import check_drained, drain_error, stages_of
 from .emptying import NodeEmptier
 from .in_name_order import InNameOrder
@@ -132,6 +132,7 @@ def drain(
         steps=steps_of(task.move_cluster.cluster, changes),
         staying=staying,
         obstacles=drain_search.obstacles,
+        conditions=drain_conditions(task, obstacles),
         once_open=once_open,
         uncordoned=tuple(map(task.name, sorted(task.initially_cordoned)))
         if drain_search.changes is not None

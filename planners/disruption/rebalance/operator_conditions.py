@@ -9,15 +9,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....models.plan_model import VerdictCondition
 from ....solver.deadline import monotonic
 from ...interruption import Interruption
+from ..moves.assumptions import operator_condition
 from ..moves.obstacles import closed_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from ....models.plan import Tier
+    from ....models.plan_model import VerdictCondition
     from ....models.results.provision import PurchaseTier
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
@@ -71,10 +72,7 @@ def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     # `unmovable_reasons` has every reason except a closed budget.
     pods = (i for i in round_.unmovable if i not in round_.move_cluster.movable.unmovable_reasons)
     return {
-        each.budget: VerdictCondition(
-            cause=f"PDB {each.budget} is closed, but the operator of {each.operator} may open it",
-            pods=each.pods,
-        )
+        each.budget: operator_condition(each)
         for each in closed_budgets(round_.move_cluster, pods)
         if each.budget and each.operator
     }

@@ -355,6 +355,7 @@ def test_the_budget_of_an_unknown_operator_makes_the_verdict_conditional():
         "possible",
         (),
     )
+    assert ["may open it" in item.cause for item in answer.conditions] == [True]
     assert "conditional: blocked unless an operator opens PDB shop/keep" in rendered(drain_report(answer))
     assert (
         drain(pod("broker-0", "n1", "StatefulSet/broker"), closed, pod("bare", "n1")).verdict == "impossible"
