@@ -20,7 +20,7 @@ from ..models.conditions import conditions_of
 from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.moves import MoveOptions
-from ..planners.assumptions import victim_notes
+from ..planners.assumptions import victim_note, victim_notes
 from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import sparing_time_factor
 from ..planners.comparison.without_violations import with_alternative
@@ -302,9 +302,10 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     cluster = cluster_from(instance)
     document = trace_round(cluster.snapshot, observer(progress).watch)
     cycles = (*document["cycles"], *document.get("groups", ()))
-    victims = (key for cycle in cycles for key in cycle.get("victims", ()))
+    victims = [key for cycle in cycles for key in cycle.get("victims", ())]
     conditions = conditions_on(cluster.snapshot, victims=victims)
-    return Traced(dict_with_notes(document, cluster.notes, conditions), cluster.name)
+    notes = (*cluster.notes, *victim_note(cluster.snapshot, victims, "this pass"))
+    return Traced(dict_with_notes(document, notes, conditions), cluster.name)
 
 
 @collecting_errors()
@@ -344,7 +345,8 @@ def why(
     placed = None if document["answer"] == "open" else document["answer"] != "impossible"
     victims = (*document.get("victims", ()), *document.get("evicted", ()))
     conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed, victims=victims)
-    return made_from(Answer(dict_with_notes(document, cluster.notes, conditions)), cluster)
+    notes = (*cluster.notes, *victim_note(cluster.snapshot, victims, "this plan"))
+    return made_from(Answer(dict_with_notes(document, notes, conditions)), cluster)
 
 
 @collecting_errors()
@@ -385,7 +387,8 @@ def explain(
     conditions = conditions_on(
         snapshot, {document["pod"]}, placed=document["node"] is not None, victims=victims
     )
-    return Answer(dict_with_notes(document, cluster.notes, conditions))
+    notes = (*cluster.notes, *victim_note(snapshot, victims, "this cycle"))
+    return Answer(dict_with_notes(document, notes, conditions))
 
 
 @collecting_errors()

@@ -179,8 +179,13 @@ def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterat
         yield from of_new_nodes(snapshot)
 
 
+def victim_note(snapshot: Snapshot, victims: Iterable[str], source: str) -> Iterator[str]:
+    """Yield a note if the victims of a plan or other `source` take other pods along, which no tier counts."""
+    text = f"after the preemptions of {source}, controllers also delete these pods"
+    return assumption_about(text, deleted_with_victims(snapshot, set(victims)))
+
+
 def victim_notes(snapshot: Snapshot, *plans: Plan) -> Iterator[str]:
-    """Yield a note for each plan whose victims take other pods along, which no tier counts."""
+    """Yield the `victim_note` of each plan."""
     for plan in plans:
-        text = f"after the {plan.scheduler} plan's preemptions, controllers also delete these pods"
-        yield from assumption_about(text, deleted_with_victims(snapshot, plan))
+        yield from victim_note(snapshot, (item.pod for item in plan.evictions), f"the {plan.scheduler} plan")

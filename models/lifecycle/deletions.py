@@ -11,7 +11,6 @@ from ..kubernetes.controllers import Job, JobStatus
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.pod import Pod
 from ..kubernetes.workload_units import workload_units
-from ..plan import Plan
 from ..snapshot import Snapshot
 from .jobs import after_deletion, as_failed, has_ended
 from .owners import Owners, is_built_in, owner_key
@@ -143,9 +142,8 @@ class Deletions:
         return effects
 
 
-def deleted_with_victims(snapshot: Snapshot, plan: Plan) -> list[str]:
-    """Return the other pods that controllers delete after a plan has preempted its victims."""
-    victims = {item.pod for item in plan.evictions}
+def deleted_with_victims(snapshot: Snapshot, victims: Collection[str]) -> list[str]:
+    """Return the other pods that controllers delete after the preemption of some pods, by key."""
     if not victims:
         return []
     deleted = [pod for pod in snapshot.pods if pod.key in victims]

@@ -22,7 +22,7 @@ from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both, solve_greedy_round
 from ...solver.deadline import Deadline, monotonic
-from ..assumptions import of_fit
+from ..assumptions import of_fit, victim_notes
 from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
@@ -206,6 +206,7 @@ def fit(
         optimal=fitting,
         greedy=_fitting(greedy, round_, template, may_add_copies=True),
         limits=optimal.limits,
+        notes=tuple(victim_notes(snapshot, optimal, greedy)),
         assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
     )

@@ -452,9 +452,26 @@ def test_same_pods_go_with_a_preempted_one(name):
         ks.greedy(snapshot),
         ks.compare(snapshot, workers=1),
         scenario,
+        ks.trace(snapshot),
+        ks.explain(snapshot, "big"),
+        ks.why(snapshot, "big", workers=1),
+        ks.fit(snapshot, "shop/big", evict=True, ignore_pending=True, workers=1),
+        ks.suggest(snapshot, "big", workers=1),
     ):
         assert any("also delete these pods: shop/web-1" in note for note in answer.notes) == takes_peer
     assert bool(simulate(snapshot, Put(())).of("PodGone", pod="shop/web-1")) == takes_peer
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", GROUPS)
+def test_same_pods_go_with_the_victim_of_a_suggestion(name):
+    objects, takes_peer, _ = GROUPS[name]
+    cordoned = NODES[0] | {"spec": {"unschedulable": True}}
+    big = pod("big", cpu="4", priority=9, nodeSelector={ZONE: "x"})
+    result = ks.suggest(cluster(cordoned, *NODES[1:], *objects, big), "big", others_may_wait=True, workers=1)
+    assert result.answer.answers[0].suggestions[0].evicted == ("shop/web-0",)
+    text = "suggestion 1 for Pod shop/big, controllers also delete these pods: shop/web-1"
+    assert any(text in note for note in result.notes) == takes_peer
 
 
 def test_pod_that_stays_terminating_restarts_its_group_but_fails_no_job():
@@ -575,9 +592,12 @@ def test_drain_is_conditional_if_a_missing_replica_opens_the_pdb(kind, expand):
     objects = [item for item in objects if item["metadata"]["name"] != "web-1"]
     snapshot = cluster(*objects, budget(selector={}, maxUnavailable=1), expand=expand)
     assert simulate(snapshot, Drain("a")).of("PodEvicted", pod="shop/web-0")
-    report = str(ks.drain(snapshot, ["a"], workers=1))
-    assert "conditional: impossible unless more pods of PDB" in report
-    assert "proven" not in report
+    result = ks.drain(snapshot, ["a"], workers=1)
+    cause = "more pods of PDB shop/keep may become ready"
+    assert [item.cause for item in result.conditions] == [cause]
+    assert result.to_dict()["conditions"] == [{"cause": cause, "pods": ["shop/web-0"]}]
+    assert f"conditional: {cause}" in " ".join(str(result).split())
+    assert "proven" not in str(result)
 
 
 def test_daemon_pod_stays_bound_in_an_outage():

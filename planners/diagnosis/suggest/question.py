@@ -29,7 +29,7 @@ from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestio
 from ....solver.api import solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
-from ...assumptions import of_suggestions
+from ...assumptions import of_suggestions, victim_note, victim_notes
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
 from ..why.subjects import cause_of, find_subject, group_subject, pod_subject
@@ -141,7 +141,14 @@ def suggest(
         answers[question] = question.answer()
     asked_pods = {key for answer in answers.values() for key in answer.pods}
     victims = {key for item in before.plan.nominations if item.pod in asked_pods for key in item.victims}
+    notes = list(victim_notes(snapshot, before.plan))
+    for question in questions:
+        for k, suggestion in enumerate(answers[question].suggestions):
+            if suggestion.evicted:  # only its further victims, but all count against a Job's retries
+                evicted = question.results.helpful_trials[k].evicted
+                notes += victim_note(snapshot, evicted, f"suggestion {k + 1} for {question.subject.name}")
     return SuggestDocument(
+        notes=tuple(notes),
         conditions=conditions_of(snapshot, (), (pod for pod in snapshot.pods if pod.key in victims)),
         instance=snapshot.name,
         status=before.plan.status,
