@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from .knapsack_bounds import dynamic_programming_bound, linear_bound, solve_lp
+from .knapsack_bounds import linear_bound, solve_lp
 from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
 from .knapsack_search import ROUNDING, branch_and_bound
 from .master import enter_column, random_below, update_block_cost, variable_price
@@ -39,6 +39,8 @@ if TYPE_CHECKING:
 
 # The work of computing one variable's reduced cost.
 _WORK_PER_PRICE: Final = 5
+# The work of a first search, whose pattern rules out many items.
+_FIRST_SEARCH_WORK: Final = 500
 # A variable's gain is multiplied by a random factor up to this, so that node types draw different ones.
 _SCORE_NOISE: Final = 64
 
@@ -110,28 +112,34 @@ def _solve_knapsack(
     round_capacity(m, node_type, n_items)
     solve_lp(m, n_items)
     n_candidates, bound, capacity = _list_candidates(m, n_items, profit_to_beat)
+    skip_dominated = False
+    profit, _, search_bound = branch_and_bound(
+        m, node_type, n_candidates, capacity, profit_to_beat, min(work, _FIRST_SEARCH_WORK), skip_dominated
+    )
+    if search_bound <= profit:
+        return profit, 0.0
+    if profit > profit_to_beat:
+        n_candidates, _, _ = _list_candidates(m, n_items, profit)
     mark_constrained(m, node_type, n_candidates)
     n_candidates = drop_dominated(m, n_candidates, work)
     if not needs_bound:
         n_candidates = sample_items(m, n_candidates)
     skip_dominated = True
-    profit, unrestricted_profit, is_optimal = branch_and_bound(
-        m, node_type, n_candidates, capacity, profit_to_beat, work, skip_dominated
+    profit, unrestricted_profit, search_bound = branch_and_bound(
+        m, node_type, n_candidates, capacity, profit, work, skip_dominated
     )
-    if needs_bound and not is_optimal:
-        bound = min(bound, dynamic_programming_bound(m, n_candidates, work))
-        is_optimal = bound <= profit + m.tolerance
-    elif needs_bound and unrestricted_profit > profit * (1 + ROUNDING):
+    if needs_bound and search_bound <= profit < unrestricted_profit / (1 + ROUNDING):
         # The most profitable pattern evicts a victim, but has no pod that may preempt it. Its profit still
         # bounds all others. The best valid pattern may have been skipped as dominated, so search again
         # without skipping.
         bound = unrestricted_profit
         n_candidates, _, _ = _list_candidates(m, n_items, profit)
         skip_dominated = False
-        profit, _, is_optimal = branch_and_bound(
+        profit, _, search_bound = branch_and_bound(
             m, node_type, n_candidates, capacity, profit, work, skip_dominated
         )
-    return profit, 0.0 if is_optimal else max(bound - profit, 0.0)
+    gap = min(bound, search_bound) - profit
+    return profit, gap if gap > m.tolerance else 0.0
 
 
 def _price(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:

@@ -19,6 +19,7 @@ from .master_state import (
     DIRECTION,
     DUAL,
     EFFICIENCY,
+    FREE,
     LP_STATUS,
     PROFIT,
     SIZE,
@@ -39,6 +40,7 @@ _AT_UPPER: Final = -1
 _BASIC: Final = 0
 # Table entries that dynamic programming updates in one unit of work.
 _ENTRIES_PER_WORK: Final = 24
+_TOO_MUCH_WORK: Final = 2**60
 
 
 def _choose_entering(m: MasterArrays, count: int) -> int:
@@ -204,12 +206,8 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
     return bound, capacity, 0.0
 
 
-def dynamic_programming_bound(m: MasterArrays, count: int, work: int) -> float:
-    """Solve the scarcest dimension by dynamic programming, with the others priced at their dual values.
-
-    Branching is slow if profits are nearly proportional to one resource, and this bound is then tight. It
-    covers the first `count` items of `order`, and is infinite if the table is too large for `work`.
-    """
+def table_layout(m: MasterArrays, count: int) -> tuple[int, int, int, int]:
+    """Return the table's dimension, its entries per row, its items per row, and the work to fill it."""
     scarce = 0
     for d in range(m.demand.shape[1]):
         if surrogate_capacity_of(m, d) > surrogate_capacity_of(m, scarce):
@@ -218,20 +216,23 @@ def dynamic_programming_bound(m: MasterArrays, count: int, work: int) -> float:
     n_batches = 0
     for item in m.order[:count]:
         n_batches += 1 + int(m.items[item, COPIES] > 1) + int(m.items[item, COPIES] > 3)
-    # `table[u]` is the best profit within u times `UNIT`, which divides every demand. It reuses the memory of
-    # `knapsack_search`, which has finished by now.
-    table = m.visited_profit
-    n_units = m.by_dimension[CAPACITY, scarce] / m.by_dimension[UNIT, scarce]
-    if n_units >= len(table) or n_units * n_batches > _ENTRIES_PER_WORK * work:
-        return _INFINITY
-    last = int(n_units)
-    for units in range(last + 1):
-        table[units] = 0.0
-    value_of_others = 0.0
-    for d in range(m.demand.shape[1]):
-        if d != scarce:
-            value_of_others += surrogate_capacity_of(m, d)
-    for item in m.order[:count]:
+    width = int(m.by_dimension[CAPACITY, scarce] / m.by_dimension[UNIT, scarce]) + 1
+    if width > len(m.profit_table):
+        return scarce, 0, 1, _TOO_MUCH_WORK
+    return scarce, width, count // (len(m.profit_table) // width) + 1, width * n_batches // _ENTRIES_PER_WORK
+
+
+def fill_table(m: MasterArrays, count: int, scarce: int, width: int, stride: int) -> None:
+    """Solve the `scarce` dimension by dynamic programming, with the others priced at their dual values.
+
+    Entry u of row r is the best profit of `order[r * stride:count]` if u times `UNIT` is used. The linear
+    bound prunes nothing if profits are nearly proportional to one resource, and this one is then tight.
+    """
+    for position in range(count - 1, -1, -1):
+        item, row = m.order[position], m.profit_table[position // stride * width :]
+        if position == count - 1 or position % stride == stride - 1:  # a row starts as a copy of the next
+            for used in range(width):
+                row[used] = 0.0 if position == count - 1 else row[width + used]
         profit = m.item_values[item, PROFIT]
         for d in range(m.demand.shape[1]):
             if d != scarce:
@@ -240,9 +241,18 @@ def dynamic_programming_bound(m: MasterArrays, count: int, work: int) -> float:
         batch = 1
         while copies_left:
             size = batch * int(m.item_demand[item, scarce] / m.by_dimension[UNIT, scarce])
-            for units in range(last, size - 1, -1):
-                table[units] = max(table[units], table[units - size] + batch * profit)
+            with_batch = row[size:width]
+            for used in range(len(with_batch)):
+                row[used] = max(row[used], with_batch[used] + batch * profit)
             copies_left -= batch
             batch = min(2 * batch, copies_left)
-    m.scalars[WORK] += last * n_batches // _ENTRIES_PER_WORK
-    return float(value_of_others + table[last])
+
+
+def table_bound(m: MasterArrays, scarce: int, row_start: int) -> float:
+    """Bound the profit that the items of a row of the table can make of the `FREE` capacity."""
+    used = m.by_dimension[CAPACITY, scarce] - m.by_dimension[FREE, scarce]
+    bound = m.profit_table[row_start + int(used / m.by_dimension[UNIT, scarce])]
+    for d in range(m.demand.shape[1]):
+        if d != scarce:
+            bound += m.by_dimension[DUAL, d] * m.by_dimension[FREE, d]
+    return float(bound)

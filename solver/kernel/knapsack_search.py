@@ -1,8 +1,8 @@
 """Depth-first branch and bound for one node's knapsack.
 
-The search takes copies of the first `count` items of `order`, and bounds the rest in the surrogate dimension
-of `knapsack_bounds`, which also defines *size* and *efficiency*. A *position* is an index into `order`, and a
-*pattern* is the set of pods on the node.
+The search takes copies of the first `count` items of `order`, and bounds the rest with the surrogate
+dimension and the table of `knapsack_bounds`, which also defines *size* and *efficiency*. A *position* is an
+index into `order`, and a *pattern* is the set of pods on the node.
 
 Many patterns use the same capacity. Each has a *code*, an integer that identifies what it uses, and a hash
 table of codes skips the patterns for which a better one has been searched.
@@ -13,9 +13,10 @@ pattern that is the best so far gets such a pod afterwards. `master_state` descr
 
 from __future__ import annotations
 
+import math
 from typing import Final
 
-from .knapsack_bounds import surrogate_capacity_of
+from .knapsack_bounds import fill_table, surrogate_capacity_of, table_bound, table_layout
 from .knapsack_items import add_item_to_rules
 from .master_state import (
     BEST_LENGTH,
@@ -48,8 +49,6 @@ ROUNDING: Final = 1e-8
 
 # The work of bounding one branch.
 _WORK_PER_BOUND: Final = 8
-# An item is *large* if its size is at least this share of the surrogate capacity, and else *small*.
-_LARGE_SHARE: Final = 0.1
 # Codes are computed in floats, which are exact below the first limit. The second one prevents overflow.
 _MAX_CODES: Final = 2.0**53
 _SATURATED: Final = 2.0**54
@@ -126,7 +125,7 @@ def _take(m: MasterArrays, item: int, node_type: int, sign: int) -> bool:
     return add_item_to_rules(m, item, node_type, sign)
 
 
-def _bound_of_small_items(m: MasterArrays, position: int, count: int, size_left: float) -> float:
+def _bound_from(m: MasterArrays, position: int, count: int, size_left: float) -> float:
     """Return the linear bound of the items from a position on, which must be sorted by efficiency."""
     max_size_sum = m.prefix_sums[position, SIZE_SUM] + size_left
     low, high = position, count
@@ -142,46 +141,8 @@ def _bound_of_small_items(m: MasterArrays, position: int, count: int, size_left:
     return float(bound)
 
 
-def _bound_from(m: MasterArrays, position: int, n_large: int, count: int, size_left: float) -> float:
-    """Return the linear bound on the profit of the items from a position on, within the size `size_left`.
-
-    `order` has `n_large` large items and then the small ones. Each part is sorted by efficiency, so the two
-    are merged.
-    """
-    bound = 0.0
-    small_position = max(position, n_large)
-    while position < n_large:
-        efficiency = m.item_values[m.order[position], EFFICIENCY]
-        if small_position < count and m.item_values[m.order[small_position], EFFICIENCY] > efficiency:
-            item = m.order[small_position]
-            small_position += 1
-        else:
-            item = m.order[position]
-            position += 1
-            if not _can_take(m, item):
-                continue
-        copies = m.items[item, COPIES] - m.items[item, TAKEN]
-        m.scalars[WORK] += 1
-        if copies * m.item_values[item, SIZE] >= size_left:
-            return float(bound + size_left * m.item_values[item, EFFICIENCY])
-        bound += copies * m.item_values[item, PROFIT]
-        size_left -= copies * m.item_values[item, SIZE]
-    return bound + _bound_of_small_items(m, small_position, count, size_left)
-
-
-def _prepare(m: MasterArrays, count: int, capacity: float) -> int:
-    """Start a search from the empty pattern; return the number of large items.
-
-    Large items cause the gap of the linear bound, so they move to the front of `order` and are decided first.
-    """
-    n_large = 0
-    for k in range(count):
-        item = m.order[k]
-        if m.item_values[item, SIZE] >= _LARGE_SHARE * capacity:
-            for j in range(k, n_large, -1):
-                m.order[j] = m.order[j - 1]
-            m.order[n_large] = item
-            n_large += 1
+def _prepare(m: MasterArrays, count: int) -> None:
+    """Start a search from the empty pattern."""
     m.prefix_sums[0, PROFIT_SUM] = m.prefix_sums[0, SIZE_SUM] = 0.0
     for k in range(count):
         item = m.order[k]
@@ -191,7 +152,6 @@ def _prepare(m: MasterArrays, count: int, capacity: float) -> int:
     for d in range(m.demand.shape[1]):
         m.by_dimension[FREE, d] = m.by_dimension[CAPACITY, d]
     m.scalars[SEARCHES] += 1
-    return n_large
 
 
 def _offer_pattern(m: MasterArrays, node_type: int, depth: int, profit: float, best_profit: float) -> float:
@@ -233,17 +193,19 @@ def branch_and_bound(
     best_profit: float,
     work: int,
     skip_dominated: bool,
-) -> tuple[float, float, bool]:
+) -> tuple[float, float, float]:
     """Search for a pattern with more than `best_profit`, within the surrogate `capacity` and a `work` limit.
 
     The pattern is stored in `best_pattern`. Return the best profit, the best profit without the preemptor
-    rule, and whether the search is complete. With `skip_dominated` it skips dominated patterns, and may then
+    rule, and an upper bound on the profit. With `skip_dominated` it skips dominated patterns, and may then
     miss one that is better because it has a preemptor.
     """
-    n_large = _prepare(m, count, capacity)
-    max_small_efficiency = m.item_values[m.order[n_large], EFFICIENCY] if n_large < count else 0.0
+    _prepare(m, count)
     skip_dominated = skip_dominated and _encode_items(m, count)
     max_work = m.scalars[WORK] + work
+    # Most searches end early, so the table is filled only after a quarter of its work has been spent.
+    scarce, width, stride, table_work = table_layout(m, count)
+    has_table, table_due = False, m.scalars[WORK] + table_work // 4
     best_without_rule = best_profit
     is_complete = True
     # The current pattern is `stack[:depth]`, and the next item to try is at `position`.
@@ -254,17 +216,16 @@ def branch_and_bound(
         while position < count and is_complete:
             item = m.order[position]
             profit_needed = best_profit + m.tolerance - profit  # smaller gains are not worth a search
-            max_efficiency = max(
-                m.item_values[item, EFFICIENCY], max_small_efficiency if position < n_large else 0.0
-            )
             m.scalars[WORK] += 1
-            if size_left * max_efficiency <= profit_needed:
+            if size_left * m.item_values[item, EFFICIENCY] <= profit_needed:
                 break
             if not _can_take(m, item):
                 position += 1
                 continue
             m.scalars[WORK] += _WORK_PER_BOUND
-            if _bound_from(m, position, n_large, count, size_left) <= profit_needed:
+            if has_table and table_bound(m, scarce, position // stride * width) <= profit_needed:
+                break
+            if _bound_from(m, position, count, size_left) <= profit_needed:
                 break
             new_code = code + m.items[item, CODE] if skip_dominated else 0
             new_profit = profit + m.item_values[item, PROFIT]
@@ -281,7 +242,12 @@ def branch_and_bound(
                 best_without_rule = max(best_without_rule, profit)
                 best_profit = _offer_pattern(m, node_type, depth, profit, best_profit)
         if depth == 0:
-            return best_profit, best_without_rule, is_complete
+            bound = table_bound(m, scarce, 0) if has_table else math.inf
+            return best_profit, best_without_rule, best_profit if is_complete else bound
+        if not has_table and table_work <= 2 * work and m.scalars[WORK] >= table_due:
+            fill_table(m, count, scarce, width, stride)
+            m.scalars[WORK] += table_work
+            has_table, max_work = True, max_work + table_work
         # Backtrack: put the last copy back, and go on with the next item. Once out of work, just unwind.
         is_complete = is_complete and m.scalars[WORK] < max_work
         depth -= 1

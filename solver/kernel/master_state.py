@@ -163,4 +163,5 @@ class MasterArrays(NamedTuple):
     inverse: FloatMatrix  # float[D, D]: of that basis
     visited: IntMatrix  # a hash table of the patterns searched so far, whose size is a power of two
     visited_profit: FloatVector  # the profit of each entry
+    profit_table: FloatVector  # see `knapsack_bounds.fill_table`
     rule_counts: IntMatrix  # [rules, 2]: the matching pods and the carriers on the node

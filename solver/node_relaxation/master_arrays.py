@@ -135,5 +135,6 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         inverse=np.zeros((n_dimensions, n_dimensions)),
         visited=_integers(n_slots, layout.N_VISIT_COLUMNS),
         visited_profit=np.zeros(n_slots),
+        profit_table=np.zeros(2 * n_slots),
         rule_counts=_integers(len(program.rule_limit), 2),
     )

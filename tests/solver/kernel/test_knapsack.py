@@ -108,6 +108,27 @@ def test_early_stop_gives_feasible_pattern_and_valid_bound(seed, kernel, work):
     assert bound <= min(costs.values()) <= costs[pattern_of(counts)]
 
 
+@pytest.mark.parametrize("seed", range(few_or_all(10, 300)))
+@pytest.mark.parametrize("rows", [0, 1, 2, 4])
+def test_items_share_the_rows_of_a_small_table(seed, kernel, rows):
+    arrays, costs = random_knapsack(seed)
+    arrays = arrays._replace(profit_table=np.full(rows * (CPU + 1), -np.inf))
+    bound, counts = price_only_node(arrays, kernel, AMPLE_WORK)
+    assert bound <= min(costs.values()) <= costs[pattern_of(counts)] <= bound + arrays.tolerance + 1e-5
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_short_search_solves_a_knapsack_whose_profits_are_proportional_to_cpu(seed):
+    """Only the least efficient pod has an odd request, so the linear bound prunes no pattern without it."""
+    requests = [*Random(seed).sample(range(40, 200, 2), 30), 101]
+    pods = [pod(f"p{k:02}").req(cpu=f"{cpu}m").priority(10) for k, cpu in enumerate(requests)]
+    master = master_for_evictions(model_of(cluster(node("a", cpu="1001m"), *pods)), seed)
+    set_class_prices(master, [cpu - cpu % 2 / 2 for cpu in requests])
+    bound, counts = price_only_node(master._arrays, ensure_compiled(relaxation), work=5000)  # noqa: SLF001
+    assert sum(requests[variable] for variable in counts) == 1001
+    assert bound == pytest.approx(-1000.5, abs=0.01)
+
+
 def cheapest_pattern(objects, price_by_pod, kernel):
     """Price a node of 4 CPUs, with evictions at cost 1; return its new pods, its evictions and the bound."""
     model = model_of(cluster(node("a", cpu="4"), *objects))
