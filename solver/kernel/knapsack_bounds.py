@@ -208,6 +208,8 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
 
 def table_layout(m: MasterArrays, count: int) -> tuple[int, int, int, int]:
     """Return the table's dimension, its entries per row, its items per row, and the work to fill it."""
+    if count == 0 or m.demand.shape[1] == 0:  # no item fits, or no resource can run out
+        return 0, 0, 1, _TOO_MUCH_WORK
     scarce = 0
     for d in range(m.demand.shape[1]):
         if surrogate_capacity_of(m, d) > surrogate_capacity_of(m, scarce):

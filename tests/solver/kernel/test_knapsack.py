@@ -129,6 +129,16 @@ def test_short_search_solves_a_knapsack_whose_profits_are_proportional_to_cpu(se
     assert bound == pytest.approx(-1000.5, abs=0.01)
 
 
+def test_knapsack_without_a_scarce_resource_is_limited_by_its_rules(kernel, monkeypatch):
+    monkeypatch.undo()
+    pods = [pod(name).req(cpu="1").host_port(80).times(2) for name in "ab"]
+    master = master_for_evictions(model_of(cluster(node("a", cpu="64"), *pods)), seed=0)
+    set_class_prices(master, 3)
+    assert master.program.demand.shape[1] == 0
+    bound, counts = price_only_node(master._arrays, kernel, AMPLE_WORK)  # noqa: SLF001
+    assert (sum(counts.values()), bound) == (1, pytest.approx(-3, abs=0.01))
+
+
 def cheapest_pattern(objects, price_by_pod, kernel):
     """Price a node of 4 CPUs, with evictions at cost 1; return its new pods, its evictions and the bound."""
     model = model_of(cluster(node("a", cpu="4"), *objects))
