@@ -33,13 +33,19 @@ from ..models.lifecycle.owners import (
     OWNER_MODELS,
     Owners,
     PodOwner,
+    keeps_revision,
     owned_by,
     owner_key,
     with_metadata,
     with_replicas,
 )
 from ..models.lifecycle.pod_factory import from_template
-from ..models.lifecycle.revisions import missing_replica_sets, revision_number, up_to_date_pods
+from ..models.lifecycle.revisions import (
+    missing_replica_sets,
+    revision_number,
+    template_below_partition,
+    up_to_date_pods,
+)
 from ..models.lifecycle.scaling import Vacancies, template_for
 from ..models.snapshot import Snapshot
 from ..models.validation import object_errors
@@ -144,7 +150,7 @@ class Expander:
         self._orphan_index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in self._orphans])
 
     def vacancies(self, item: PodOwner) -> Iterator[str]:
-        """Yield the place of each missing pod; none for a ReplicaSet whose controller counts them itself."""
+        """Yield the place of each missing pod. Those of its newest ReplicaSet count as a Deployment's."""
         pods, sets = self._pods[item.kind, item.key], self._replica_sets[item.kind, item.key]
         if isinstance(item, StatefulSet | Job):
             return self._vacancies.of(item, pods)
@@ -152,19 +158,26 @@ class Expander:
             nodes = (node for node in self._nodes if f"{item.key}-{node.name}" not in self._pod_keys)
             return self._vacancies.of(item, pods, nodes)
         if self._owners.of(item):
-            return iter(())
+            is_outdated = item in self._rolling_sets(owner_key(item))[:-1]
+            return self._vacancies.of(item, pods) if is_outdated else iter(())
         pods = [
             *pods,
             *self._adopted(item),
             *(pod for each in sets for pod in self._pods[each.kind, each.key]),
         ]
-        missing = [self._vacancies.of(item, pods)]
-        if sum(each.spec.replicas > 0 for each in sets) > 1:
-            # In a rollout, the newest ReplicaSet gets all its replicas, even beyond the Deployment's count.
-            newest = max(sets, key=revision_number)
-            newest = with_replicas(newest, min(newest.spec.replicas, item.spec.replicas))  # if scaled down
-            missing.append(self._vacancies.of(newest, self._pods[newest.kind, newest.key]))
-        return ("" for _ in zip_longest(*missing))
+        if not (rolling := self._rolling_sets((item.kind, item.key))):
+            return self._vacancies.of(item, pods)
+        # In a rollout, each ReplicaSet gets all its replicas, even beyond the Deployment's count.
+        *outdated, newest = rolling
+        n_outdated = sum(1 for each in outdated for _ in islice(self.vacancies(each), MAX_PODS))
+        of_newest = self._vacancies.of(newest, self._pods[newest.kind, newest.key])
+        return ("" for _ in zip_longest(islice(self._vacancies.of(item, pods), n_outdated, None), of_newest))
+
+    def _rolling_sets(self, key: tuple[str, str]) -> list[ReplicaSet]:
+        """Return a workload's ReplicaSets, the newest last, if several have replicas; else none."""
+        sets = self._replica_sets[key]
+        is_rolling = sum(each.spec.replicas > 0 for each in sets) > 1
+        return sorted(reversed(sets), key=revision_number) if is_rolling else []
 
     def _adopted(self, item: PodOwner) -> list[Pod]:
         """Return the pods without a controller that a workload would adopt."""
@@ -184,6 +197,8 @@ class Expander:
         owner, template = item, None
         if places and isinstance(item, Deployment) and self._owners.kinds.row_of(item).revision_label:
             sets = self._replica_sets[item.kind, item.key]
+            if item.spec.paused:  # it scales only those in use
+                sets = [each for each in sets if each.spec.replicas] or sets
             if not (sets or is_edited):  # the ReplicaSet of its up-to-date pods may be missing from the input
                 pods = list(filter(self._owners.holds_place, self._pods[item.kind, item.key]))
                 current = up_to_date_pods(self._owners, item.spec.template, pods)
@@ -200,12 +215,17 @@ class Expander:
                 template, labels=newest.spec.template.metadata.labels | template.metadata.labels
             )
         numbers = map(str, count())
+        namesake = (isinstance(item, ReplicaSet) and self._owners.of(item)) or item
+        if isinstance(item, StatefulSet):
+            old_template = template_below_partition(self._owners, item, self._pods[item.kind, item.key])
         for place in places:
+            if isinstance(item, StatefulSet):
+                template = old_template if keeps_revision(item, int(place)) else None
             suffix = place
-            while not suffix or f"{item.key}-{suffix}" in self._pod_keys:
+            while not suffix or f"{namesake.key}-{suffix}" in self._pod_keys:
                 suffix = next(numbers)
-            self._pod_keys.add(f"{item.key}-{suffix}")
-            yield from_template(owner, template_for(item, place, template), f"{item.name}-{suffix}")
+            self._pod_keys.add(f"{namesake.key}-{suffix}")
+            yield from_template(owner, template_for(item, place, template), f"{namesake.name}-{suffix}")
 
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:

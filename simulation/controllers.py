@@ -34,7 +34,13 @@ from ..models.lifecycle.owners import (
     with_metadata,
     with_replicas,
 )
-from ..models.lifecycle.revisions import equal_templates, missing_replica_sets, shows_rollout
+from ..models.lifecycle.revisions import (
+    equal_templates,
+    missing_replica_sets,
+    scaled_replica_sets,
+    shows_rollout,
+    template_below_partition,
+)
 from ..models.lifecycle.rollouts import (
     RollingWorkload,
     RolloutProgress,
@@ -74,6 +80,7 @@ class Controllers:
         self.operators = Operators(world, disruptions, self._owned_pods)
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[WorkloadKey, dict[str, None]] = {}  # by their Deployment
+        self._scaled: set[WorkloadKey] = set()  # Deployments whose new count has yet to take effect
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
         self._dirty_nodes: dict[str, None] = {}  # the nodes on which to reconcile the DaemonSets
         self._rolling: set[WorkloadKey] = set()  # the workloads that may have outdated pods
@@ -122,6 +129,8 @@ class Controllers:
         elif isinstance(old, RollingWorkload) and isinstance(new, RollingWorkload):
             self._owned_pods.edited(old, new)
             self._rolling.add((new.kind, new.key))
+            if isinstance(old, Deployment) and with_replicas(new, old.spec.replicas) != new:
+                self._scaled.add((new.kind, new.key))
         if isinstance(item, DaemonSet):
             self._world.listeners.wake(self._node_subscription)
         if isinstance(item, ReplicaSet) and (parent := self._owned_pods.parent(item)) is not None:
@@ -270,10 +279,16 @@ class Controllers:
     def _reconcile_deployment(self, item: Deployment) -> None:
         """Move a Deployment's replicas from its old ReplicaSets to the one for its current template."""
         newest, old_sets = self._replica_sets_of(item)
-        if item.spec.paused:  # it rolls nothing out, but can be scaled
-            in_use = [each for each in (newest, *old_sets) if each.spec.replicas] or [newest]
-            if len(in_use) == 1:
-                self._resize(in_use[0], item.spec.replicas)
+        was_scaled = (item.kind, item.key) in self._scaled
+        self._scaled.discard((item.kind, item.key))
+        in_use = {each.key: each for each in (newest, *old_sets) if each.spec.replicas}
+        if item.spec.paused or (was_scaled and len(in_use) > 1):
+            for scaled in scaled_replica_sets(item, in_use.values()):
+                self._resize(in_use[scaled.key], scaled.spec.replicas)
+            newest, old_sets = self._replica_sets_of(item)
+        if item.spec.paused:  # it rolls nothing out
+            if not in_use:
+                self._resize(newest, item.spec.replicas)
             return
         sizes = [each.spec.replicas for each in old_sets]
         n_old = sum(sizes)
@@ -332,8 +347,11 @@ class Controllers:
         """Return the template of a StatefulSet's pod, with the labels that webhooks gave its predecessor."""
         key, template = f"{item.key}-{ordinal}", item.spec.template
         last = self._last_pods.get(key)
-        if last and keeps_revision(item, ordinal):
-            return template_of(last)
+        if keeps_revision(item, ordinal):
+            if last:
+                return template_of(last)
+            siblings = (self._world.pod(f"{item.key}-{k}") for k in ordinals_of(item))
+            return template_below_partition(self._world.owners, item, filter(None, siblings))
         self._owned_pods.earlier_templates.pop(key, None)
         return (
             with_metadata(template, labels=last.metadata.labels | template.metadata.labels)

@@ -1,6 +1,6 @@
 """Scaling workloads: missing replicas are created and surplus ones deleted.
 
-A Deployment's surplus replicas are chosen across all its ReplicaSets. They leave at once, without a
+A Deployment in a rollout scales its ReplicaSets in proportion. Surplus replicas leave at once, without a
 termination period.
 
 Source: kubernetes pkg/controller/{replicaset,statefulset,job}.
@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.controllers import ReplicaSet
+from ...models.kubernetes.controllers import Deployment, ReplicaSet
 from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import (
     Owners,
@@ -25,6 +25,7 @@ from ...models.lifecycle.owners import (
 )
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
+from ...models.lifecycle.revisions import scaled_replica_sets
 from ...models.lifecycle.scaling import surplus_pods
 from ...models.validation import title
 from ..expand import Expander
@@ -32,7 +33,7 @@ from ..size_limits import MAX_PODS
 from .references import find, with_object
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Sequence
 
     from ...models.inputs.changes import ChangedCluster, ScaleWorkload
 
@@ -53,17 +54,25 @@ def resized(changed: ChangedCluster, item: PodOwner, replicas: int) -> ChangedCl
     """Delete and create the pods of a workload whose count has been set to `replicas`."""
     if not 0 <= replicas <= MAX_PODS:
         raise KubestowError(f"cannot scale to {replicas} replicas; the count must be from 0 to {MAX_PODS}")
-    if parent := Owners(changed.snapshot).of(item):
+    owners = Owners(changed.snapshot)
+    if parent := owners.of(item):
         raise KubestowError(f"{title(item)} is managed by {title(parent)}; scale that instead")
-    surplus = dict.fromkeys(pod.key for pod in surplus_pods(item, active_pods(changed.snapshot, item)))
+    sets = {each.key: each for each in changed.snapshot.replica_sets}
+    in_use = [each for each in sets.values() if each.spec.replicas and owners.of(each) == item]
+    parts: Sequence[PodOwner] = [item]
+    if isinstance(item, Deployment) and len(in_use) > 1:
+        parts = in_use = scaled_replica_sets(item, in_use)
+        sets.update((each.key, each) for each in in_use)
+    before = replace(changed.snapshot, replica_sets=tuple(sets.values()))
+    surplus = {pod.key: None for each in parts for pod in surplus_pods(each, active_pods(before, each))}
     changed = replace(
         changed,
-        snapshot=without_pods(changed.snapshot, surplus, ()),
+        snapshot=without_pods(before, surplus, ()),
         removed=(*changed.removed, *surplus),
         new_pods=tuple(key for key in changed.new_pods if key not in surplus),
         recreated={key: node for key, node in changed.recreated.items() if key not in surplus},
     )
-    return with_missing_pods(changed, [(item, MAX_PODS)])
+    return with_missing_pods(changed, [(each, MAX_PODS) for each in (item, *in_use)])
 
 
 def with_missing_pods(changed: ChangedCluster, limits: Iterable[tuple[PodOwner, int]]) -> ChangedCluster:

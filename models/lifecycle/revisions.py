@@ -9,15 +9,15 @@ from collections import Counter
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.annotations import REVISION, VPA_UPDATES
-from ..kubernetes.controllers import Deployment, ReplicaSet
+from ..kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ..kubernetes.label_selectors import int64
 from .daemons import is_daemon
-from .owners import owner_key
-from .rollouts import RollingWorkload, new_replica_set, updates_pod
+from .owners import owner_key, with_metadata, with_replicas, with_spec
+from .rollouts import RollingWorkload, new_replica_set, rollout_limits, updates_pod
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ..kubernetes.meta import KubeObject
     from ..kubernetes.pod import Container, Pod, PodTemplateSpec
@@ -74,6 +74,36 @@ def missing_replica_sets(owners: Owners, item: Deployment, pods: Sequence[Pod]) 
     for kind, key in dict.fromkeys(map(owner_key, (*current, *pods))):
         if kind == "ReplicaSet":
             yield new_replica_set(item, label, key.removeprefix(f"{item.key}-"), sizes[kind, key])
+
+
+def scaled_replica_sets(item: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
+    """Return the nonempty ReplicaSets of a Deployment that was scaled. Several keep their proportions.
+
+    Source: kubernetes pkg/controller/deployment/sync.go (scale).
+    """
+    active, replicas = [each for each in sets if each.spec.replicas], item.spec.replicas
+    if len(active) <= 1:
+        return [with_replicas(each, replicas) for each in active]
+    if item.spec.strategy.type == "Recreate":
+        return active
+    before = sum(each.spec.replicas for each in active)
+    after = replicas + rollout_limits(item, replicas)[0] if replicas else 0
+    active.sort(key=lambda each: (-each.spec.replicas, (before - after) * revision_number(each)))
+    sizes, remaining = [each.spec.replicas for each in active], after - before
+    for k, size in enumerate(sizes):
+        change = min(int(size * after / before + 0.5) - size, remaining, key=abs)
+        sizes[k], remaining = size + change, remaining - change
+    sizes[0] = max(sizes[0] + remaining, 0)
+    return list(map(with_replicas, active, sizes))
+
+
+def template_below_partition(owners: Owners, item: StatefulSet, pods: Iterable[Pod]) -> PodTemplateSpec:
+    """Return the template of a StatefulSet's old revision, as far as a pod below its partition shows it."""
+    template, sibling = item.spec.template, next(filter(owners.is_below_partition, pods), None)
+    if sibling is None or _could_come_from(sibling, template):
+        return template
+    spec = with_spec(sibling, node_name=None, volumes=template.spec.volumes).spec  # its claims are its own
+    return with_metadata(template.model_copy(update={"spec": spec}), labels=sibling.metadata.labels)
 
 
 def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]) -> bool:

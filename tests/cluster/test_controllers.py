@@ -97,6 +97,19 @@ def test_surging_daemon_set_keeps_the_predicted_pods(cluster):
         assert (set(scenario["removed"]), len(scenario["newPods"])) == (before - after, 2)
 
 
+def test_stuck_deployment_scales_as_predicted(cluster):
+    surge = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 100, 3, extra=surge))
+    cluster.shell("kubectl set resources deployment web -n shop --requests cpu=9")
+    poll_until(lambda: len(cluster.pods("web")) == 4)
+    [scenario] = cluster.ask("what-if", "--scale", "deploy/shop/web=7")["scenarios"]
+    assert sorted(pod["change"] for pod in scenario["pods"]) == ["comes"] * 3 + ["queues"]
+    cluster.shell("kubectl scale deployment web -n shop --replicas 7")
+    is_bound = [False] * 2 + [True] * 6
+    poll_until(lambda: sorted("nodeName" in pod["spec"] for pod in cluster.pods("web")) == is_bound)
+
+
 def test_script_cleans_up_under_a_kuberc(cluster):
     options = {"delete": ("interactive", "true"), "patch": ("dry-run", "client"), "get": ("output", "wide")}
     defaults = [

@@ -194,7 +194,7 @@ def test_expanded_deployment_gets_replica_set_that_owns_its_pods():
     assert first.spec.priority == 0
 
 
-def test_missing_pods_come_from_the_newest_revision():
+def test_each_revision_of_a_rollout_gets_its_missing_pods():
     def revision(number):
         return {"annotations": {"deployment.kubernetes.io/revision": number}}
 
@@ -204,8 +204,8 @@ def test_missing_pods_come_from_the_newest_revision():
         replica_set("web-new", owner=BY_DEPLOYMENT, template=newer, meta=revision("10")),
         replica_set("web-old", owner=BY_DEPLOYMENT, meta=revision("9")),
     )
-    (created,) = snapshot.pods
-    assert created.metadata.controller.name == "web-new"
+    created, outdated = snapshot.pods
+    assert (created.metadata.controller.name, outdated.metadata.controller.name) == ("web-new", "web-old")
     assert created.metadata.labels["pod-template-hash"] == "new"
 
 

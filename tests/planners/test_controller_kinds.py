@@ -606,3 +606,54 @@ def test_daemon_pod_stays_bound_in_an_outage():
     assert not scenario.pods
     assert "never evicted, so still bound but not ready: shop/web-0" in scenario.notes
     assert not simulate(snapshot, Zone(ZONE, "x", unreachable=True)).of("PodGivenUp")
+
+
+def stuck_deployment(old, new, **spec):
+    """Return a Deployment of 3 whose old pods request 1 CPU, and whose new ones request 9 and are pending."""
+    strategy = {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
+    objects = [*NODES, workload("Deployment", "web", "9", replicas=3, strategy=strategy, **spec)]
+    for number, (size, cpu, on) in enumerate([(old, "1", "a"), (new, "9", "")], start=1):
+        item = workload("ReplicaSet", f"web-{number}", cpu, owner="Deployment/web", replicas=size)
+        item["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(number)}
+        objects += [
+            item,
+            *(pod(f"web-{number}-{k}", on, f"ReplicaSet/web-{number}", cpu) for k in range(size)),
+        ]
+    return objects
+
+
+def cpus(pods):
+    return sorted(int(each.spec.containers[0].resources.requests["cpu"]) for each in pods)
+
+
+@pytest.mark.parametrize("paused", [False, True])
+@pytest.mark.parametrize("replicas, old, new", [(5, 5, 1), (7, 6, 2), (3, 3, 1), (1, 1, 1), (0, 0, 0)])
+def test_stuck_deployment_scales_in_proportion(replicas, old, new, paused):
+    snapshot = cluster(*stuck_deployment(3, 1, paused=paused))
+    changed = what_if(snapshot, changes.ScaleWorkload("Deployment/web", replicas))
+    world = simulate(snapshot, Scale("Deployment", "shop/web", replicas)).simulation.world
+    assert cpus(changed.snapshot.pods) == cpus(world.objects.all(Pod)) == [1] * old + [9] * new
+
+
+PARTITIONED = [
+    *NODES,
+    workload("StatefulSet", "web", "2", replicas=3, updateStrategy={"rollingUpdate": {"partition": 2}}),
+    *(pod(f"web-{k}", "a", "StatefulSet/web", cpu) for k, cpu in enumerate("112")),
+]
+
+
+@pytest.mark.parametrize(
+    "objects, missing",
+    [
+        (stuck_deployment(3, 1), "web-1-0"),
+        (stuck_deployment(3, 0, paused=True), "web-1-0"),
+        (PARTITIONED, "web-1"),
+        (PARTITIONED, "web-2"),
+        (stuck_deployment(3, 1), "web-2-0"),
+    ],
+)
+def test_missing_pod_returns_in_its_own_revision(objects, missing):
+    expected = cpus(cluster(*objects).pods)
+    objects = [item for item in objects if item["metadata"]["name"] != missing]
+    assert cpus(cluster(*objects, expand=True).pods) == expected
+    assert cpus(simulate(cluster(*objects), Put(())).simulation.world.objects.all(Pod)) == expected
