@@ -215,17 +215,17 @@ class Expander:
                 template, labels=newest.spec.template.metadata.labels | template.metadata.labels
             )
         numbers = map(str, count())
-        namesake = (isinstance(item, ReplicaSet) and self._owners.of(item)) or item
+        top_owner = (isinstance(item, ReplicaSet) and self._owners.of(item)) or item
         if isinstance(item, StatefulSet):
             old_template = template_below_partition(self._owners, item, self._pods[item.kind, item.key])
         for place in places:
             if isinstance(item, StatefulSet):
                 template = old_template if keeps_revision(item, int(place)) else None
             suffix = place
-            while not suffix or f"{namesake.key}-{suffix}" in self._pod_keys:
+            while not suffix or f"{top_owner.key}-{suffix}" in self._pod_keys:
                 suffix = next(numbers)
-            self._pod_keys.add(f"{namesake.key}-{suffix}")
-            yield from_template(owner, template_for(item, place, template), f"{namesake.name}-{suffix}")
+            self._pod_keys.add(f"{top_owner.key}-{suffix}")
+            yield from_template(owner, template_for(item, place, template), f"{top_owner.name}-{suffix}")
 
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:

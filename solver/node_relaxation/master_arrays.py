@@ -26,7 +26,7 @@ PATTERNS_PER_PASS: Final = 128
 
 # The total gain, in units of the tier, that the knapsacks need not search for. The bound allows for it.
 _TOLERANCE: Final = 0.005
-# Slots of the knapsack's table of visited patterns.
+# Slots of the knapsack's table of visited patterns. Its profit table has twice as many entries.
 _VISITED: Final = 2**16
 # The mean entries of a new column that the buffer holds. Columns beyond that are dropped.
 _ENTRIES_PER_COLUMN: Final = 64

@@ -53,7 +53,7 @@ class GroupDomains(Method):
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to run, on a round of mostly groups and no victims, which it often closes."""
-        return self.time_weight > _WEIGHT_WITHOUT_VICTIMS / 2 and not self.state.tally(self.name).seconds
+        return self.time_weight > _WEIGHT_WITHOUT_VICTIMS / 2 and not self.state.tally(self.name).turns
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because the work of a turn that is cut short must be repeated."""

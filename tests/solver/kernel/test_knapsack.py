@@ -120,13 +120,13 @@ def test_items_share_the_rows_of_a_small_table(seed, kernel, rows):
 @pytest.mark.parametrize("seed", range(3))
 def test_short_search_solves_a_knapsack_whose_profits_are_proportional_to_cpu(seed):
     """Only the least efficient pod has an odd request, so the linear bound prunes no pattern without it."""
-    requests = [*Random(seed).sample(range(40, 200, 2), 30), 101]
+    requests = [*Random(seed).sample(range(200, 400, 2), 30), 391]
     pods = [pod(f"p{k:02}").req(cpu=f"{cpu}m").priority(10) for k, cpu in enumerate(requests)]
-    master = master_for_evictions(model_of(cluster(node("a", cpu="1001m"), *pods)), seed)
+    master = master_for_evictions(model_of(cluster(node("a", cpu="4001m"), *pods)), seed)
     set_class_prices(master, [cpu - cpu % 2 / 2 for cpu in requests])
     bound, counts = price_only_node(master._arrays, ensure_compiled(relaxation), work=5000)  # noqa: SLF001
-    assert sum(requests[variable] for variable in counts) == 1001
-    assert bound == pytest.approx(-1000.5, abs=0.01)
+    assert sum(requests[variable] for variable in counts) == 4001
+    assert bound == pytest.approx(-4000.5, abs=0.01)
 
 
 def test_knapsack_without_a_scarce_resource_is_limited_by_its_rules(kernel, monkeypatch):
