@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...framework.cycle.pdb_tracker import PdbTracker
+from ...framework.cycle.reprieve_order import protected, violating
 from ...framework.dra.index import claim_keys
-from ...framework.rules.budgets import budgets_of
 from ...framework.rules.eviction_limits import never_evict_mask
 from ...framework.rules.eviction_units import unit_group
+from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.state.moves import Bind, Leave, Mark, Move
 from ...framework.state.state import State
 from ...solver.plans.apply import apply_moves, deallocate, fits
 from ...solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping
+    from collections.abc import Collection, Mapping
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
@@ -91,19 +93,15 @@ class GivenOrder:
             if pods[v].terminating or (may_evict_running and (never_evict is None or not never_evict[v]))
         ]
         candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
-        violating = self._pdb_violations((*earlier_victims, *candidates))
-        # Victims whose PDB this pod lacks the priority to violate (KEP-4664) are reprieved first.
-        protected = {
-            v
-            for v in violating
-            if (minimum := pods[v].min_priority_to_violate_pdb) is not None and minimum > pods[pod].priority
-        }
-
-        def reprieve_rank(v: int) -> tuple[bool, int]:
-            # Terminating pods come last, because they leave anyway and so are the cheapest victims.
-            return pods[v].terminating, 0 if v in protected else 1 if v in violating else 2
-
-        candidates.sort(key=reprieve_rank)  # stable, so the more important pod stays first within a rank
+        pdb_tracker, priority = PdbTracker(cluster), pods[pod].priority
+        pdb_tracker.charge(earlier_victims)
+        unqueued = [v for v in candidates if not queue_class_of(cluster, v)]  # queues may evict the others
+        protected_pods = protected(cluster, self.state, unqueued, priority, pdb_tracker)
+        unprotected = [v for v in candidates if v not in protected_pods]
+        violating_pods = violating(cluster, self.state, unprotected, priority, pdb_tracker)
+        # Another scheduler may evict protected pods, so they are only reprieved first. Terminating pods come
+        # last, because they leave anyway. The sort is stable, so importance breaks ties.
+        candidates.sort(key=lambda v: (pods[v].terminating, v not in protected_pods, v not in violating_pods))
         eviction_sets = [self._evicted_with(v) for v in candidates]
 
         def suffice(victims: set[int]) -> bool:
@@ -119,19 +117,6 @@ class GivenOrder:
             if suffice(needed - reprieved):
                 needed -= reprieved
         return needed
-
-    def _pdb_violations(self, victims: Iterable[int]) -> set[int]:
-        """Return the victims that violate a PodDisruptionBudget (PDB) if they are evicted in this order."""
-        disruptions_left: dict[int, int] = {}
-        violating = set()
-        for v in victims:
-            for budget in budgets_of(self._cluster, v):
-                disruptions_left.setdefault(budget.index, budget.allowed)
-                if budget.charges(self._cluster, v):
-                    disruptions_left[budget.index] -= 1
-                    if disruptions_left[budget.index] < 0:
-                        violating.add(v)
-        return violating
 
     def _evicted_with(self, victim: int) -> set[int]:
         """Return the victim, or all running members of its pod group if that can only be evicted whole."""

@@ -178,3 +178,14 @@ def test_pod_that_a_pdb_lists_as_disrupted_is_not_reprieved_as_violating():
     given = named_placements(snapshot, "csv", [("default/p", "n")])
     plan = score_given(snapshot, given, SolveOptions()).plan
     assert [eviction.pod for eviction in plan.evictions] == ["default/disrupted"]
+
+
+def test_guarded_pod_within_its_pdb_is_the_inferred_victim_as_in_greedy():
+    running = ks.pod("v").req(cpu="1").label(app="v").on("a")
+    guarded = running.named("guarded").priority(1).guard(100)
+    snapshot = ks.cluster(
+        NODES[0], running.priority(2), guarded, ks.budget("k", allowed=1, app="v"), P.priority(9)
+    ).snapshot
+    given = named_placements(snapshot, "csv", [("default/p", "a")])
+    for plan in (ks.greedy(snapshot).plan, score_given(snapshot, given, SolveOptions()).plan):
+        assert [eviction.pod for eviction in plan.evictions] == ["default/guarded"]
