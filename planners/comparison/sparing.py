@@ -9,14 +9,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from ...framework.cycle.runtime import framework_for
-from ...framework.dra.index import claim_keys
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ...solver.plans.apply import apply_moves, device_rejection, new_allocations
+from ...solver.plans.apply import apply_moves, deallocate, fits, new_allocations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.preemptors import preemptor_by_victim
@@ -96,16 +94,11 @@ def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Mo
     cluster, devices = solved.cluster, solved.outcome.allocations
     state, applied = State.initial(cluster), []
     for move in moves:
-        if isinstance(move, Bind):
-            status = framework_for(cluster, move.pod).filter_node(state, move.pod, move.node)
-            if not status.ok or device_rejection(cluster, state, move.pod, move.node, devices):
-                continue
-        elif isinstance(move, Deallocate):
-            claim, claims = claim_keys(cluster)[move.claim], state.claims
-            if claims is None or claim not in claims.allocations or not claims.is_idle(claim):
-                continue
-        apply_moves(cluster, state, [move], devices)
-        applied.append(move)
+        if isinstance(move, Deallocate):
+            applied += deallocate(cluster, state, [move.claim])
+        elif not isinstance(move, Bind) or fits(cluster, state, move.pod, move.node, devices):
+            apply_moves(cluster, state, [move], devices)
+            applied.append(move)
     return applied, state
 
 
