@@ -33,11 +33,13 @@ from ..framework.rules.affinity import (
     existing_term_matches,
     incoming_term_matches,
     matches_all,
+    repelling_keys,
     required_affinity,
     required_anti_affinity,
 )
 from ..framework.rules.affinity_groups import term_groups
 from .cliques import cliques
+from .conflicts import at_most_one_class, require_eviction
 from .family import Family, Relation, Tie
 from .terms import Terms
 
@@ -98,18 +100,6 @@ def _is_symmetric(term: AffinityTerm) -> bool:
     return term.namespaces is not None or term.namespace_selector is None or term.namespace_selector.is_empty
 
 
-def _is_rejected_after(problem: Problem, key: str, later: PodClass, earlier: PodClass) -> bool:
-    """Whether `later` fails in a domain of `key` that already contains `earlier`."""
-    cluster = problem.cluster
-    return any(
-        t.topology_key == key and incoming_term_matches(cluster, t, earlier.pod)
-        for t in required_anti_affinity(cluster, later.pod)
-    ) or any(
-        t.topology_key == key and existing_term_matches(cluster, t, later.pod)
-        for t in required_anti_affinity(cluster, earlier.pod)
-    )
-
-
 def _anti_affinity_among_pending(ctx: Context) -> None:
     """Keep new pods that conflict in both binding orders out of each other's domains."""
     problem = ctx.problem
@@ -129,7 +119,7 @@ def _anti_affinity_among_pending(ctx: Context) -> None:
         pairs = [
             (a, b)
             for a, b in sorted(candidates, key=lambda pair: (pair[0].index, pair[1].index))
-            if _is_rejected_after(problem, key, a, b) and _is_rejected_after(problem, key, b, a)
+            if key in repelling_keys(cluster, a.pod, b.pod) & repelling_keys(cluster, b.pod, a.pod)
         ]
         self_conflicting = [a for a, b in pairs if a is b]
         classes = {c.index: c for pair in pairs for c in pair}
@@ -139,13 +129,7 @@ def _anti_affinity_among_pending(ctx: Context) -> None:
             for cls in self_conflicting:
                 ctx.at_most(ctx.placed([cls], node_list), 1)
             for members in conflict_cliques:
-                in_domain = [
-                    is_placed
-                    for i in members
-                    if (is_placed := ctx.placement_literal(classes[i], node_list)) is not None
-                ]
-                if len(in_domain) > 1:
-                    ctx.model.add_at_most_one(in_domain)
+                at_most_one_class(ctx, [classes[i] for i in members], node_list)
 
 
 def _anti_affinity_of_pending(ctx: Context) -> None:
@@ -159,7 +143,7 @@ def _anti_affinity_of_pending(ctx: Context) -> None:
                 if matching.fixed[nodes].any():
                     _forbid(ctx, cls, nodes)
                 else:
-                    _require_eviction(ctx, cls, nodes, [v for v in matching.victims if nodes[v.node]])
+                    require_eviction(ctx, cls, nodes, [v for v in matching.victims if nodes[v.node]])
 
 
 def _anti_affinity_of_running(ctx: Context) -> None:
@@ -179,7 +163,7 @@ def _anti_affinity_of_running(ctx: Context) -> None:
             _forbid(ctx, cls, np.isin(ids, ids[n_fixed_carriers > 0]) & (ids >= 0))
             for v in victims.get(group.term, ()):
                 if ids[v.node] >= 0:
-                    _require_eviction(ctx, cls, np.asarray(ids == ids[v.node]), [v])
+                    require_eviction(ctx, cls, np.asarray(ids == ids[v.node]), [v])
 
 
 def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
@@ -187,13 +171,6 @@ def _forbid(ctx: Context, cls: PodClass, nodes: Bools) -> None:
         variable = ctx.count(cls, node)
         if variable is not None:
             ctx.model.add(variable == 0)
-
-
-def _require_eviction(ctx: Context, cls: PodClass, nodes: Bools, victims: Iterable[VictimClass]) -> None:
-    for v in victims:
-        is_placed = ctx.placement_literal(cls, nodes)
-        if is_placed is not None:
-            ctx.model.add_implication(is_placed, ctx.all_evicted(v))
 
 
 def _classes_by_terms(problem: Problem) -> dict[tuple[AffinityTerm, ...], list[PodClass]]:
@@ -384,20 +361,8 @@ def _one_way_pairs(problem: Problem) -> dict[PodClass, dict[PodClass, None]]:
 def _one_way(cluster: Cluster, a: int, b: int) -> bool:
     """Whether some anti-affinity between two pending pods holds in one order of binding only."""
 
-    def rejecting_keys(later: int, earlier: int) -> frozenset[str]:
-        if not cluster.profile(later).filters(name):
-            return frozenset()
-        incoming_keys = {
-            t.topology_key
-            for t in required_anti_affinity(cluster, later)
-            if incoming_term_matches(cluster, t, earlier)
-        }
-        existing_keys = {
-            t.topology_key
-            for t in required_anti_affinity(cluster, earlier)
-            if existing_term_matches(cluster, t, later)
-        }
-        return frozenset(incoming_keys | existing_keys)
+    def rejecting_keys(later: int, earlier: int) -> set[str]:
+        return repelling_keys(cluster, later, earlier) if cluster.profile(later).filters(name) else set()
 
     return rejecting_keys(a, b) != rejecting_keys(b, a)
 

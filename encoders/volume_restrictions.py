@@ -2,7 +2,7 @@
 
 y[c,n] counts the pods of class c placed on node n, and is_placed(c,n) is true if there are any:
 
-    is_placed(c,n) + is_placed(d,n) <= 1            for classes c, d whose disks conflict
+    Σ is_placed(c,n) <= 1                           over classes c whose disks all conflict
     y[c,n] <= 1                                     for a class whose own pods' disks conflict
     is_placed(c,n) -> every running pod of n with a conflicting disk is evicted
     Σ_c Σ_n y[c,n] <= 1                             over the classes that use a ReadWriteOncePod claim
@@ -15,7 +15,6 @@ Source: kube-scheduler 1.34.1 plugins/volumerestrictions.
 
 from __future__ import annotations
 
-from itertools import combinations
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -24,13 +23,14 @@ from ..framework.definitions import names
 from ..framework.volumes.disks import conflict
 from ..framework.volumes.pod_volumes import VolumeUses, uses_of
 from ..framework.volumes.storage import storage_of
+from .conflicts import exclude_on_each_node, require_eviction
 from .family import Family, lacks_filter
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from .context import Context
-    from .problem import PodClass, Problem, VictimClass
+    from .problem import PodClass, Problem
 
 name = names.VOLUME_RESTRICTIONS
 
@@ -48,7 +48,7 @@ def encode(ctx: Context) -> None:
     problem = ctx.problem
     filtered_classes = problem.classes_filtered_by(name, problem.classes)
     uses = uses_of(problem.cluster)
-    _encode_disks(ctx, [c for c in filtered_classes if uses.of(c.pod).disks], uses)
+    exclude_on_each_node(ctx, name, lambda pod: uses.of(pod).disks, conflict)
     for key, users in _exclusive_claims(problem, filtered_classes).items():
         _encode_claim(ctx, key, users, uses)
 
@@ -66,39 +66,6 @@ def _exclusive_claims(
     return users
 
 
-def _encode_disks(ctx: Context, with_disks: list[PodClass], uses: VolumeUses) -> None:
-    problem = ctx.problem
-    disks = {c.index: uses.of(c.pod).disks for c in with_disks}
-    unevictable_on: dict[int, list[int]] = {}
-    for p in problem.fixed_pods:
-        if uses.of(p).disks:
-            unevictable_on.setdefault(int(problem.state.node_of[p]), []).append(p)
-    pairs = [(a, b) for a, b in combinations(with_disks, 2) if conflict(disks[a.index], disks[b.index])]
-    for node in range(problem.cluster.n_nodes):
-        for c in with_disks:
-            count, is_placed = ctx.count(c, node), ctx.placement_literal(c, [node])
-            if count is None or is_placed is None:
-                continue
-            class_disks = disks[c.index]
-            if conflict(class_disks, class_disks):
-                ctx.model.add(count <= 1)
-            if any(conflict(class_disks, uses.of(p).disks) for p in unevictable_on.get(node, ())):
-                ctx.model.add(is_placed == 0)
-            for v in problem.victims_on.get(node, ()):
-                if conflict(class_disks, uses.of(v.pod).disks):
-                    _require_eviction(ctx, cls=c, node=node, victim=v)
-        for a, b in pairs:
-            a_placed, b_placed = ctx.placement_literal(a, [node]), ctx.placement_literal(b, [node])
-            if a_placed is not None and b_placed is not None:
-                ctx.model.add_at_most_one(a_placed, b_placed)
-
-
-def _require_eviction(ctx: Context, *, cls: PodClass, node: int, victim: VictimClass) -> None:
-    is_placed = ctx.placement_literal(cls, [node])
-    if is_placed is not None:
-        ctx.model.add_implication(is_placed, ctx.all_evicted(victim))
-
-
 def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUses) -> None:
     """Allow one new user of a ReadWriteOncePod claim, and only if its running users are evicted."""
     problem = ctx.problem
@@ -112,9 +79,7 @@ def _encode_claim(ctx: Context, key: str, users: list[PodClass], uses: VolumeUse
     everywhere = np.ones(problem.cluster.n_nodes, dtype=np.bool_)
     for victim in problem.victims_among(holders):
         for cls in users:
-            is_placed = ctx.placement_literal(cls, everywhere)
-            if is_placed is not None:
-                ctx.model.add_implication(is_placed, ctx.all_evicted(victim))
+            require_eviction(ctx, cls, everywhere, [victim])
 
 
 def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) -> bool:

@@ -47,3 +47,11 @@ def preferred_anti_affinity(cluster: Cluster, i: int) -> tuple[AffinityTerm, ...
 def matches_all(cluster: Cluster, terms: Iterable[AffinityTerm], j: int) -> bool:
     """Whether pod j satisfies every one of an incoming pod's terms."""
     return all(incoming_term_matches(cluster, term, j) for term in terms)
+
+
+def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
+    """Return the topology keys of the anti-affinity terms between the incoming pod i and pod j."""
+    incoming_terms = cluster.pods[i].terms.required_anti_affinity
+    existing_terms = cluster.pods[j].terms.required_anti_affinity
+    keys = {term.topology_key for term in incoming_terms if incoming_term_matches(cluster, term, j)}
+    return keys | {term.topology_key for term in existing_terms if existing_term_matches(cluster, term, i)}

@@ -10,7 +10,7 @@ from collections import defaultdict
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.rules.affinity import existing_term_matches, incoming_term_matches
+from ...framework.rules.affinity import incoming_term_matches, repelling_keys
 from ...framework.rules.spread import constraints_of, spread_matches
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
@@ -46,14 +46,6 @@ def counts_for(cluster: Cluster, i: int, j: int) -> bool:
     return any(spread_matches(cluster, item, i, j) for item in spread) or any(
         incoming_term_matches(cluster, term, j) for term in cluster.pods[i].terms.required_affinity
     )
-
-
-def repelling_keys(cluster: Cluster, i: int, j: int) -> set[str]:
-    """Return the topology keys of the anti-affinity terms between the incoming pod i and pod j."""
-    incoming_terms = cluster.pods[i].terms.required_anti_affinity
-    existing_terms = cluster.pods[j].terms.required_anti_affinity
-    keys = {term.topology_key for term in incoming_terms if incoming_term_matches(cluster, term, j)}
-    return keys | {term.topology_key for term in existing_terms if existing_term_matches(cluster, term, i)}
 
 
 def has_ordering_rules(cluster: Cluster, i: int) -> bool:

@@ -16,10 +16,11 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.index.taints import tolerates
+from ...framework.rules.affinity import repelling_keys
 from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ...models.lifecycle.node_factory import CORDON_TAINT
-from .dependencies import counts_for, has_ordering_rules, repelling_keys
+from .dependencies import counts_for, has_ordering_rules
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence

@@ -16,6 +16,7 @@ from kubestow.models.tiers import PREFERENCES as NAMES_OF_PREFERENCES
 # The modules of encoders/ that are shared code, not a constraint family.
 SHARED_MODULES = {
     "cliques",
+    "conflicts",
     "context",
     "custom",
     "build",
