@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from ...solver.deadline import Deadline
     from ...solver.plans.objective import TierValue
+    from .provision.count_limits import CountLimits
     from .provision.master import PurchaseMaster
     from .provision.order import PurchaseLimits
     from .provision.trial import Counts, ProvisioningProblem
@@ -71,6 +72,7 @@ class BuyingState(PlannerState):
     trial_seconds: float
     announce_step: Callable[[str], None]
     solved_purchases: list[Counts] = field(default_factory=list)
+    _affordable: dict[tuple[Counts, Counts, int], Counts] = field(default_factory=dict, init=False)
 
     def counted_bound(self, name: str) -> int:
         """Return all pending pods for a placement tier, and 0 for a cost."""
@@ -85,6 +87,25 @@ class BuyingState(PlannerState):
     def places_max_pods(self) -> bool:
         """Whether the best plan or candidate places as many pods as any purchase."""
         return not any(self.gaps()[: len(self.provisioning.levels)])
+
+    @property
+    def master_deadline(self) -> Deadline:
+        """The time after which a proposal of the master problem could no longer be checked."""
+        return self.deadline.reserving(_RESERVED_TRIALS * self.trial_seconds)
+
+    def max_useful_nodes(self) -> Counts | None:
+        """Return the most nodes of each offer that a plan as good as the best can use; None if unbounded."""
+        levels = self.provisioning.levels
+        if not all(self.is_proven(tiers.scheduled(level)) for level in levels):
+            return self.max_nodes_within_price(None)  # one more pod is worth any price
+        values = self.incumbent.valuation.by_name()
+        placed, price = {level: values[tiers.scheduled(level)] for level in levels}, values[tiers.PRICE]
+        if (counts := self.max_nodes_within_price(price)) is None:
+            return None
+        key = counts, tuple(placed.values()), price
+        if key not in self._affordable:
+            self._affordable[key] = self.count_limits().affordable(counts, placed, price)
+        return self._affordable[key]
 
     def pairs_in_master(self) -> float:
         """Return the size of the master problem; infinite if it would need too many candidate nodes."""
@@ -104,8 +125,12 @@ class BuyingState(PlannerState):
         """The purchase of the best plan."""
 
     @abstractmethod
-    def max_useful_nodes(self) -> Counts | None:
-        """Return the most nodes of each offer that a plan as good as the best can use; None if unbounded."""
+    def max_nodes_within_price(self, price: int | None) -> Counts | None:
+        """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
+
+    @abstractmethod
+    def count_limits(self) -> CountLimits:
+        """Return the relaxation that limits the nodes of each offer further."""
 
     @abstractmethod
     def master_size(self, max_nodes: Counts) -> int:
@@ -113,7 +138,7 @@ class BuyingState(PlannerState):
 
     @abstractmethod
     def master(self, max_nodes: Counts) -> PurchaseMaster:
-        """Build the master problem."""
+        """Build the master problem; raise `OutOfTime` at `master_deadline`."""
 
     @abstractmethod
     def solve_purchase(self, counts: Counts, seconds: float) -> bool:
@@ -156,7 +181,7 @@ class JointModel(Method):
             return False
         start = monotonic()
         master = state.master(max_nodes)
-        deadline = min(deadline, state.deadline.reserving(_RESERVED_TRIALS * state.trial_seconds))
+        deadline = min(deadline, state.master_deadline)
         while not (deadline.expired or state.interrupted):
             # A purchase with more nodes than the model has cannot be proposed anyway.
             master.excluded = [

@@ -15,6 +15,7 @@ from ...framework.build import build_cluster
 from ...framework.rules.spread import fallen_back_constraints
 from ...instances.parsing.objects import first_few
 from ...instances.what_if.apply import apply_changes
+from ...models.checkpoints import with_checkpoints
 from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
 from ...models.lifecycle.budget_status import with_recounted_budgets
@@ -232,7 +233,9 @@ def with_daemons_and_budgets(before: Snapshot, changed: ChangedCluster) -> tuple
     if changed.new_nodes:
         pods = NewNodePodFactory(before, snapshot)
         daemons = [
-            pod for name in changed.new_nodes for pod in pods.of(nodes[name], changed.peers.get(name, ()))
+            pod
+            for name in changed.new_nodes
+            for pod in with_checkpoints(pods.of(nodes[name], changed.peers.get(name, ())))
         ]
         snapshot = replace(snapshot, pods=(*snapshot.pods, *daemons))
     return with_recounted_budgets(before, snapshot), tuple(pod.key for pod in daemons)

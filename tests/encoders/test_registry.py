@@ -40,6 +40,7 @@ SHARED_MODULES = {
 ALLOWED_IMPORTS = {
     ("encoders.build", "encoders.devices.build"): "classifies devices and claims before pod classes",
     ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "finds the pods that a class replaces",
+    ("planners.capacity.consolidate.state", "encoders.moves"): "tells pending pods from replacements",
     ("planners.packing.priced_model", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.spread", "encoders.topology_spread"): "bounds by spread domain",

@@ -12,6 +12,7 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
+from ....encoders.moves import n_pending
 from ....framework.state.moves import Bind, Leave, Mark
 from ....models import tiers
 from ....solver.deadline import NEVER, uninterrupted
@@ -21,6 +22,7 @@ from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NEW_NODES_TIER
 from ..joint_search import BuyingState
+from ..provision.count_limits import CountLimits
 from ..provision.daemon_nodes import nodes_for_daemons
 from ..provision.master import PurchaseMaster
 from .round import PurchaseRound
@@ -137,9 +139,20 @@ class ConsolidationState(BuyingState):
         useful = (max(pods, request.min_group_size[offer.group]) for offer in self.limits.catalogue.offers)
         return self.limits.capped(useful, self._max_price)
 
-    def max_useful_nodes(self) -> Counts | None:
-        """Return the most nodes of each offer that a plan as good as the best can use."""
-        return self.limits.max_nodes(self.max_hosting_nodes(), self._nodes_for_daemons, self._max_price)
+    def max_nodes_within_price(self, price: int | None) -> Counts | None:
+        """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
+        return self.limits.max_nodes(self.max_hosting_nodes(), self._nodes_for_daemons, price)
+
+    def count_limits(self) -> CountLimits:
+        """Return the relaxation of the problem with sample nodes."""
+        problem, nodes = self.problem_with_sample_nodes
+        mobility = problem.mobility
+        assert mobility is not None
+        assert mobility.prices is not None
+        existing = sorted(set(range(problem.cluster.n_nodes)).difference(*nodes))
+        placeable = [n_pending(problem, cls) if cls.mask.any() else 0 for cls in problem.classes]
+        offered = [offer_nodes[0] for offer_nodes in nodes]
+        return CountLimits(problem, existing, offered, mobility.prices.tolist(), placeable)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Estimate the pairs of a class and a node in the master problem."""
@@ -148,8 +161,9 @@ class ConsolidationState(BuyingState):
 
     def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
-        round_on = partial(self.request.round_on, listener=self.listener, prepaid=False)
-        return PurchaseMaster(self.provisioning, max_nodes, None, round_on)
+        deadline = self.master_deadline
+        round_on = partial(self.request.round_on, listener=deadline.enforcing(self.listener), prepaid=False)
+        return PurchaseMaster(self.provisioning, max_nodes, None, deadline, round_on)
 
     def solve_purchase(
         self, counts: Counts, seconds: float, targets: Mapping[str, str] | None = None

@@ -7,6 +7,9 @@ it provably places fewer pods, a no-good cut excludes it and the model is solved
 
 The model has several equivalent nodes of each offer, its *copies*. To remove that symmetry, a copy can be
 bought only if the previous one is. In a consolidation, it also has the moves, but not their order.
+
+Counts alone cannot express affinity or spread over hostnames, or anti-affinity between different workloads. A
+master without copies would have to refute each cheaper purchase by a round of its own.
 """
 
 from __future__ import annotations
@@ -18,16 +21,13 @@ from typing import TYPE_CHECKING, Literal
 from ....encoders.build import build_problem
 from ....encoders.terms import Goal, Terms
 from ....framework.build import build_cluster
-from ....framework.rules.affinity import (
-    existing_term_matches,
-    incoming_term_matches,
-    required_affinity,
-    required_anti_affinity,
-)
+from ....framework.rules.affinity import incoming_term_matches, repelling_keys, required_affinity
 from ....framework.rules.spread import SOFT, hard_constraints, spread_matches
 from ....models import tiers
 from ....models.kubernetes.node import HOSTNAME
 from ....models.kubernetes.pod import TopologySpreadConstraint
+from ....models.progress import ProgressListener, ignore_progress
+from ....solver.deadline import OutOfTime
 from ....solver.model.round_model import RoundModel
 from ...disruption.rebalance.spread_rows import add_final_spread_rows
 from ...packing.lexicographic import solve_lexicographic
@@ -64,6 +64,8 @@ class PurchaseMaster:
         The most nodes of each offer that can be useful; more are not modelled.
     budget : int or None
         The most that a purchase may cost, in millionths.
+    cutoff : Deadline
+        After it, building the problem or a model raises `OutOfTime`.
     round_on : callable, optional
         For a consolidation: builds the round of moves, in which a new node is paid for only if it is used.
     """
@@ -73,25 +75,35 @@ class PurchaseMaster:
         provisioning: ProvisioningProblem,
         max_nodes: Counts,
         budget: int | None,
+        cutoff: Deadline,
         round_on: Callable[[Snapshot, ExpandedCluster], MoveRound] | None = None,
     ) -> None:
         self._provisioning = provisioning
         self._limits = provisioning.catalogue.linear_limits(budget)
-        expanded = provisioning.expand_with_fitting_daemons(max_nodes)
-        if round_on is None:
-            cluster, mobility = relax_daemon_pod_rules(expanded), None
-        else:  # which pods may move is not known yet, so all running pods count
-            running = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
-            round_ = round_on(relax_daemon_pod_rules(expanded, running).snapshot, expanded)
-            cluster, mobility = round_.cluster, round_.mobility
+        self._cutoff = cutoff
+        if cutoff.expired:
+            raise OutOfTime
+        listener = cutoff.enforcing()
+        with cutoff.enforced():
+            expanded = provisioning.expand_with_fitting_daemons(max_nodes)
+            if round_on is None:
+                cluster, mobility = relax_daemon_pod_rules(expanded, listener=listener), None
+            else:  # which pods may move is not known yet, so all running pods count
+                running = {pod.key for pod in expanded.snapshot.pods if pod.spec.node_name}
+                round_ = round_on(relax_daemon_pod_rules(expanded, running, listener).snapshot, expanded)
+                cluster, mobility = round_.cluster, round_.mobility
+            problem = build_problem(cluster, listener, mobility)
         self._nodes = tuple(tuple(cluster.node_index[name] for name in names) for names in expanded.nodes)
         optional = frozenset(n for nodes in self._nodes for n in nodes)
-        self.problem: Problem = replace(build_problem(cluster, mobility=mobility), optional=optional)
+        self.problem: Problem = replace(problem, optional=optional)
         self.excluded: list[Counts] = []
 
     def search(self, deadline: Deadline) -> tuple[LexicographicResult, Counts | None]:
         """Find the best purchase that is not excluded, with bounds of the tiers."""
-        model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
+        with self._cutoff.enforced():
+            model = RoundModel(self.problem, replace(self._provisioning.options, prefer="none"))
+            if self.problem.mobility is not None:
+                add_final_spread_rows(model.context)
         levels = [goal_of(model, tiers.scheduled(level), "max") for level in self._provisioning.levels]
         bought = add_purchase_rows(model.context, self._nodes, self._limits, self.excluded)
         price, nodes = Terms(), Terms()
@@ -100,7 +112,6 @@ class PurchaseMaster:
             nodes.extend(terms)
         costs = [cost_goal(PRICE, price)]
         if self.problem.mobility is not None:  # the price then includes the existing nodes
-            add_final_spread_rows(model.context)
             costs = [goal_of(model, PRICE, "min"), goal_of(model, tiers.MOVES, "min")]
         goals = [*levels, *costs, cost_goal(NEW_NODES_TIER, nodes)]
         result = solve_lexicographic(model.context.model, goals, self._provisioning.options, deadline)
@@ -162,7 +173,11 @@ def purchase_in(result: LexicographicResult, nodes_bought: Iterable[Terms]) -> C
     return tuple(result.value(cost_goal("nodes of one offer", terms)) for terms in nodes_bought)
 
 
-def relax_daemon_pod_rules(expanded: ExpandedCluster, movable_pods: Container[str] = frozenset()) -> Cluster:
+def relax_daemon_pod_rules(
+    expanded: ExpandedCluster,
+    movable_pods: Container[str] = frozenset(),
+    listener: ProgressListener = ignore_progress,
+) -> Cluster:
     """Index the cluster, without the inter-pod constraints that involve the DaemonSet pods of new nodes.
 
     The model treats those *daemons* as running even if their node is not bought. Through spread or affinity
@@ -175,7 +190,7 @@ def relax_daemon_pod_rules(expanded: ExpandedCluster, movable_pods: Container[st
     movable_pods : container of str
         The keys of the running pods that may move.
     """
-    cluster = build_cluster(expanded.snapshot)
+    cluster = build_cluster(expanded.snapshot, listener)
     new = {name for names in expanded.nodes for name in names}
     on_new_nodes = {i for i in cluster.bound if cluster.node_names[cluster.pods[i].initial_node] in new}
     # One daemon stands for its count class: all pods that selectors cannot tell apart.
@@ -190,7 +205,7 @@ def relax_daemon_pod_rules(expanded: ExpandedCluster, movable_pods: Container[st
     keys = {cluster.pods[i].key for i in incoming if cluster.pods[i].cls in affected_classes}
     keys |= {cluster.pods[i].key for i in on_new_nodes}
     pods = (_without_pod_constraints(pod) if pod.key in keys else pod for pod in expanded.snapshot.pods)
-    return build_cluster(replace(expanded.snapshot, pods=tuple(pods)))
+    return build_cluster(replace(expanded.snapshot, pods=tuple(pods)), listener)
 
 
 def _without_pod_constraints(pod: Pod) -> Pod:
@@ -205,15 +220,10 @@ def _without_pod_constraints(pod: Pod) -> Pod:
 def _depends_on_daemons(cluster: Cluster, i: int, daemons: Sequence[int]) -> bool:
     """Whether one of `daemons` can affect pod i's feasibility on other nodes than its own."""
     spread = [c for c in hard_constraints(cluster, i) if c.topology_key != HOSTNAME]
-    anti_affinity = [term for term in required_anti_affinity(cluster, i) if term.topology_key != HOSTNAME]
     # Affinity counts with any key: a pod may ignore its own terms only if no pod on any node matches them.
-    terms = [*required_affinity(cluster, i), *anti_affinity]
-    for daemon in daemons:
-        if any(spread_matches(cluster, constraint, i, daemon) for constraint in spread):
-            return True
-        if any(incoming_term_matches(cluster, term, daemon) for term in terms):
-            return True
-        for term in required_anti_affinity(cluster, daemon):
-            if term.topology_key != HOSTNAME and existing_term_matches(cluster, term, i):
-                return True
-    return False
+    return any(
+        any(spread_matches(cluster, constraint, i, daemon) for constraint in spread)
+        or any(incoming_term_matches(cluster, term, daemon) for term in required_affinity(cluster, i))
+        or repelling_keys(cluster, i, daemon) - {HOSTNAME}
+        for daemon in daemons
+    )

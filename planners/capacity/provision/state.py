@@ -26,7 +26,7 @@ from ....solver.plans.objective import ObjectiveVector
 from ...packing.exclusion import pod_limits
 from ...packing.priced_model import has_array_model
 from ..joint_search import BuyingState
-from .count_limits import affordable_counts
+from .count_limits import CountLimits
 from .covering import Covering
 from .daemon_nodes import nodes_for_daemons
 from .local_search import PurchaseSearch
@@ -79,7 +79,6 @@ class PurchaseState(BuyingState):
         self._wait_starts_at = monotonic()
         self._wait_in_trials = _EVALUATION_INTERVAL
         self._thread = get_ident()
-        self._affordable_counts: dict[tuple[Counts, int], Counts] = {}
         self.covering = Covering(self.supply.sample, self.limits)
         self.local_search: PurchaseSearch | None = None
         if has_array_model(self.problem):
@@ -117,17 +116,11 @@ class PurchaseState(BuyingState):
         """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
         return self.limits.max_nodes(self.max_hosting_nodes, self._nodes_for_daemons, price)
 
-    def max_useful_nodes(self) -> Counts | None:
-        """Return the useful nodes, limited by the best price once no more pods can be placed."""
-        is_placement_proven = all(map(self.is_proven, self.supply.level_tiers))
-        counts = self.max_nodes_within_price(self.best.price if is_placement_proven else None)
-        places_all = self.best.placed_by_level == self.provisioning.max_placed
-        if counts is None or not (is_placement_proven and places_all):
-            return counts
-        key = counts, self.best.price
-        if key not in self._affordable_counts:
-            self._affordable_counts[key] = affordable_counts(self.supply, *key)
-        return self._affordable_counts[key]
+    def count_limits(self) -> CountLimits:
+        """Return the relaxation of the sample."""
+        sample, prices = self.supply.sample, self.supply.node_prices.tolist()
+        placeable = [len(pods) for pods in sample.placeable]
+        return CountLimits(self.problem, sample.existing.tolist(), sample.nodes.tolist(), prices, placeable)
 
     def master_size(self, max_nodes: Counts) -> int:
         """Return the pairs of a class and a feasible node in the master problem.
@@ -145,7 +138,7 @@ class PurchaseState(BuyingState):
 
     def master(self, max_nodes: Counts) -> PurchaseMaster:
         """Build the master problem."""
-        return PurchaseMaster(self.provisioning, max_nodes, self.limits.budget)
+        return PurchaseMaster(self.provisioning, max_nodes, self.limits.budget, self.master_deadline)
 
     # -- plans --
 

@@ -356,3 +356,14 @@ def test_provisioning_gives_up_if_no_set_of_nodes_gains(monkeypatch):
     [turns] = (method.turns for method in answer.methods if method.name == "provisioning")
     assert (answer.status, answer.optimal.price) == ("FEASIBLE", 90)
     assert turns <= 6
+
+
+def test_reduced_costs_limit_candidate_nodes(monkeypatch):
+    """Six CPUs cost 3 as small nodes. That price also buys a large node, but then not all pods fit."""
+    limits = []
+    monkeypatch.setattr(
+        search_module, "schedule_and_challenge", lambda state, _: limits.append(state.max_useful_nodes())
+    )
+    nodes = [existing_node(name, "small", cpu="2") for name in "abc"]
+    run_consolidate([*nodes, *(ONE.named(name).times(2).on(name) for name in "abc")], [SMALL, LARGE])
+    assert limits == [(3, 0)]

@@ -33,7 +33,7 @@ from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
 from kubestow.planners.capacity.provision import spare_core
 from kubestow.planners.capacity.provision.answer import provision
-from kubestow.planners.capacity.provision.count_limits import affordable_counts
+from kubestow.planners.capacity.provision.count_limits import CountLimits
 from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.relaxation import PurchaseRelaxation
 from kubestow.planners.capacity.provision.sample import sample_offers
@@ -43,7 +43,7 @@ from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.capacity.provision.unsteered import UnsteeredSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.planners.packing.lexicographic import LexicographicResult
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.deadline import NEVER, Deadline, OutOfTime
 from kubestow.solver.kernel.compiler import compile_all
 from kubestow.solver.plans.bound import Source
 from kubestow.solver.plans.replay import replay
@@ -558,6 +558,13 @@ def supply_of(snapshot, catalogue):
     return Supply(problem, sample_offers(problem), PurchaseLimits(catalogue, budget=None))
 
 
+def affordable_counts(supply, max_nodes, price):
+    sample = supply.sample
+    arrays = sample.existing, sample.nodes, supply.node_prices, sample.sizes
+    limits = CountLimits(sample.problem, *(array.tolist() for array in arrays))
+    return limits.affordable(max_nodes, placed={0: supply.n_pods}, price=price)
+
+
 @pytest.mark.parametrize("price, max_small", [(17, 0), (17.3, 2), (18, 6)])
 def test_reduced_costs_limit_the_count_of_an_expensive_offer(price, max_small):
     """The missing 40 CPUs cost 17 as large nodes, and each small node adds 0.15."""
@@ -616,3 +623,36 @@ def test_master_problem_is_not_built_with_too_many_candidate_nodes(monkeypatch):
     assert [each.name for each in run_provision(snapshot, groups(SMALL)).methods] == ["CP-SAT"]
     monkeypatch.setattr(joint_search, "_MAX_CANDIDATE_NODES", 4)
     assert run_provision(snapshot, groups(SMALL)).methods == ()
+
+
+@pytest.fixture
+def final_state(monkeypatch):
+    """Return a function that provisions, and returns the state of the search."""
+    states, methods = [], search_module.methods
+
+    def recording(state, starts):
+        states.append(state)
+        return methods(state, starts)
+
+    def run(*request):
+        run_provision(*request)
+        return states[0]
+
+    monkeypatch.setattr(search_module, "methods", recording)
+    return run
+
+
+def test_reduced_costs_limit_candidate_nodes_if_pods_stay_pending(final_state):
+    """The price limit buys 5 large nodes. With any small one, 20 pods cost more."""
+    state = final_state(cluster(ONE.times(30)), groups(SMALL, LARGE), round(8.5 * PRICE_SCALE))
+    assert state.best.placed_by_level == (20,)
+    assert state.max_useful_nodes() == (0, 5)
+
+
+@pytest.mark.parametrize("work_left", [0, 0.002])
+def test_building_the_master_problem_stops_at_the_deadline(final_state, work_left):
+    state = final_state(cluster(spread().times(4)), groups(ZONES))
+    with metering():
+        state.deadline, state.trial_seconds = Deadline.after(work_left), 0
+        with pytest.raises(OutOfTime):
+            state.master((100, 100, 100)).search(state.deadline)
