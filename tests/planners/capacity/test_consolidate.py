@@ -19,6 +19,7 @@ from kubestow.planners.capacity.consolidate.provisioned import Provisioning
 from kubestow.planners.capacity.provision.master import PurchaseMaster
 from kubestow.planners.capacity.provision.owned import owned_nodes
 from kubestow.planners.packing.lexicographic import LexicographicResult
+from kubestow.solver.deadline import use_clock
 
 ONE = pod("p").label(app="x").req(cpu="1").owned()
 SEEDS = (0, 7, 12, 14, 15, 17, 23, 27, 29, 42, 50, 58, 59, 60, 64, 66)
@@ -367,3 +368,17 @@ def test_reduced_costs_limit_candidate_nodes(monkeypatch):
     nodes = [existing_node(name, "small", cpu="2") for name in "abc"]
     run_consolidate([*nodes, *(ONE.named(name).times(2).on(name) for name in "abc")], [SMALL, LARGE])
     assert limits == [(3, 0)]
+
+
+def test_time_running_out_between_turns_ends_only_the_search(monkeypatch):
+    """Sizing the master problem builds a round, which the deadline aborts."""
+    now, applies = [0.0], joint_search.JointModel.applies
+
+    def applies_late(method, tier):
+        now[0] = 2 * OPTIONS.time_limit
+        return applies(method, tier)
+
+    monkeypatch.setattr(joint_search.JointModel, "applies", applies_late)
+    with use_clock(lambda: now[0]):
+        answer = run_consolidate([existing_node("a", "large"), ONE.on("a")], [SMALL, LARGE])
+    assert (answer.status, answer.optimal.price) == ("FEASIBLE", 1)
