@@ -115,7 +115,7 @@ class RolloutProgress:
         surge, unavailable = rollout_limits(item, self._size)
         due = [place for place in self._surging if not self._awaits_surge_pod(place)]
         if not surge:
-            due += self._next_nodes(unavailable, may_surge=False)
+            due += self._nodes_to_vacate(unavailable)
         return [self.outdated[place] for place in dict.fromkeys(due)]
 
     def to_create(self) -> list[str]:
@@ -124,7 +124,7 @@ class RolloutProgress:
         if isinstance(item, Deployment):
             return [""] * (self._sizes(item)[0] - len(self.updated))
         surge = rollout_limits(item, self._size)[0] if isinstance(item, DaemonSet) else 0
-        return [*self.vacant, *(self._next_nodes(surge, may_surge=True) if surge else ())]
+        return [*self.vacant, *(self._nodes_to_surge(surge) if surge else ())]
 
     def awaited(self) -> list[Pod]:
         """Return the unready pods that keep a StatefulSet from replacing its highest outdated one."""
@@ -164,22 +164,26 @@ class RolloutProgress:
         ready = len(self.updated) - sum(key in self.updated for key in self.unready)
         return deployment_sizes(item, new=len(self.updated), new_ready=ready, old=len(self.outdated))
 
-    def _next_nodes(self, limit: int, *, may_surge: bool) -> list[str]:
-        """Return the nodes whose update may begin: the unready ones, and others until `limit` are waiting.
+    def _nodes_to_surge(self, limit: int) -> list[str]:
+        """Return the nodes that get a second pod. One with a single pod, even if stuck, uses no maxSurge."""
+        unready = [place for place in map(self.place, self._unready_outdated()) if place not in self._surging]
+        return unready + self._ready_nodes(limit - sum(map(self._awaits_surge_pod, self._surging)))
+
+    def _nodes_to_vacate(self, limit: int) -> list[str]:
+        """Return the nodes that lose their old pod: unready ones, and others until `limit` are unavailable.
 
         Once surging is turned off, the controller deletes the surge pods, and updates their nodes like any
         other. Here each of those pods stays, and stands for its own replacement.
         """
-        begun, undone = (self._surging, {}) if may_surge else ({}, self._surging)
-        unready = [place for place in map(self.place, self._unready_outdated()) if place not in begun]
-        if may_surge:  # a node with one pod uses none of maxSurge, even if that pod is stuck
-            waiting = set(filter(self._awaits_surge_pod, begun))
-        else:
-            waiting = {*self.vacant, *unready}
-            waiting.update(place for place in map(self.place, self.unready.values()) if place not in undone)
-        candidates = chain(undone, (place for place in self.outdated if place not in self._surging))
-        untouched = (place for place in candidates if self.outdated[place].key not in self.unready)
-        return [*unready, *islice(untouched, max(limit - len(waiting), 0))]
+        unready = list(map(self.place, self._unready_outdated()))
+        others = (place for place in map(self.place, self.unready.values()) if place not in self._surging)
+        return unready + self._ready_nodes(limit - len({*self.vacant, *unready, *others}), self._surging)
+
+    def _ready_nodes(self, count: int, first: Iterable[str] = ()) -> list[str]:
+        """Return up to `count` nodes with a ready old pod: from `first`, then those without a surge pod."""
+        places = chain(first, (place for place in self.outdated if place not in self._surging))
+        ready = (place for place in places if self.outdated[place].key not in self.unready)
+        return list(islice(ready, max(count, 0)))
 
 
 def template_hash(template: PodTemplateSpec) -> str:
