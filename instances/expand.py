@@ -7,27 +7,24 @@ missing pods are pending at once, also those of a StatefulSet that would start t
 Sources: kubernetes pkg/controller/{deployment,replicaset,statefulset,job}.
 """
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from itertools import count, islice, zip_longest
+from collections.abc import Collection, Iterable, Iterator
+from itertools import count, islice, repeat
 from typing import TYPE_CHECKING
 
 from ..models.errors import InputError
 from ..models.kubernetes.controllers import (
     DaemonSet,
     Deployment,
-    Job,
     ReplicaSet,
     ReplicaSetSpec,
     StatefulSet,
 )
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.features import FeatureGates
-from ..models.kubernetes.label_index import LabelIndex
-from ..models.kubernetes.label_selectors import LabelSelector
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
+from ..models.lifecycle.adoption import Adopters
 from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import (
     OWNER_MODELS,
@@ -42,9 +39,8 @@ from ..models.lifecycle.owners import (
 from ..models.lifecycle.pod_factory import from_template
 from ..models.lifecycle.revisions import (
     missing_replica_sets,
-    revision_number,
+    newest_replica_set,
     template_below_partition,
-    up_to_date_pods,
 )
 from ..models.lifecycle.scaling import Vacancies, template_for
 from ..models.snapshot import Snapshot
@@ -124,7 +120,7 @@ def missing_claim_notes(snapshot: Snapshot) -> list[str]:
 
 
 class Expander:
-    """Creates all the missing pods of workloads at once."""
+    """Creates all the missing pods of workloads at once. `pods` has those that each owns or adopts."""
 
     def __init__(
         self,
@@ -136,96 +132,63 @@ class Expander:
         self._owners, self._nodes = owners, nodes
         self._pod_keys = {pod.key for pod in pods}
         self._vacancies = Vacancies(owners, self._pod_keys, gates or FeatureGates())
-        self._replica_sets: dict[tuple[str, str], list[ReplicaSet]] = defaultdict(list)
-        for item in owners.workloads.values():
-            if isinstance(item, ReplicaSet) and owners.of(item):
-                self._replica_sets[owner_key(item)].append(item)
-        self._pods: dict[tuple[str, str], list[Pod]] = defaultdict(list)
-        self._orphans = []
-        for pod in pods:
-            if owner := owners.of(pod):
-                self._pods[owner.kind, owner.key].append(pod)
-            elif pod.metadata.controller is None:
-                self._orphans.append(pod)
-        self._orphan_index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in self._orphans])
+        self._replica_sets = owners.dependents(
+            item for item in owners.workloads.values() if isinstance(item, ReplicaSet)
+        )
+        self.pods = owners.dependents(map(Adopters(owners).adopted, pods))
 
-    def vacancies(self, item: PodOwner) -> Iterator[str]:
-        """Yield the place of each missing pod. Those of its newest ReplicaSet count as a Deployment's."""
-        pods, sets = self._pods[item.kind, item.key], self._replica_sets[item.kind, item.key]
-        if isinstance(item, StatefulSet | Job):
-            return self._vacancies.of(item, pods)
-        if isinstance(item, DaemonSet):
-            nodes = (node for node in self._nodes if f"{item.key}-{node.name}" not in self._pod_keys)
-            return self._vacancies.of(item, pods, nodes)
-        if self._owners.of(item):
-            is_outdated = item in self._rolling_sets(owner_key(item))[:-1]
-            return self._vacancies.of(item, pods) if is_outdated else iter(())
-        pods = [
-            *pods,
-            *self._adopted(item),
-            *(pod for each in sets for pod in self._pods[each.kind, each.key]),
-        ]
-        if not (rolling := self._rolling_sets((item.kind, item.key))):
-            return self._vacancies.of(item, pods)
+    def replica_sets(self, item: Deployment) -> list[ReplicaSet]:
+        """Return a Deployment's ReplicaSets, including those that only its pods name."""
+        key = item.kind, item.key
+        return [*self._replica_sets[key], *missing_replica_sets(self._owners, item, self.pods[key])]
+
+    def vacancies(self, item: PodOwner) -> Iterator[tuple[PodOwner, str]]:
+        """Yield the owner and place of each missing pod. Those of its ReplicaSets count as a Deployment's."""
+        if isinstance(item, ReplicaSet) and self._owners.of(item):
+            return
+        nodes = (node for node in self._nodes if f"{item.key}-{node.name}" not in self._pod_keys)
+        places = self._vacancies.of(item, self.pods[item.kind, item.key], nodes)
+        if isinstance(item, Deployment) and self._owners.revision_label(item):
+            yield from zip(self._replica_sets_to_fill(item, places), repeat(""))
+        else:
+            yield from zip(repeat(item), places)
+
+    def _replica_sets_to_fill(self, item: Deployment, places: Iterator[str]) -> Iterator[ReplicaSet]:
+        """Yield the ReplicaSet of each missing pod: each refills itself, and the newest gets the rest."""
+        sets = self.replica_sets(item)
         # In a rollout, each ReplicaSet gets all its replicas, even beyond the Deployment's count.
-        *outdated, newest = rolling
-        n_outdated = sum(1 for each in outdated for _ in islice(self.vacancies(each), MAX_PODS))
-        of_newest = self._vacancies.of(newest, self._pods[newest.kind, newest.key])
-        return ("" for _ in zip_longest(islice(self._vacancies.of(item, pods), n_outdated, None), of_newest))
-
-    def _rolling_sets(self, key: tuple[str, str]) -> list[ReplicaSet]:
-        """Return a workload's ReplicaSets, the newest last, if several have replicas; else none."""
-        sets = self._replica_sets[key]
         is_rolling = sum(each.spec.replicas > 0 for each in sets) > 1
-        return sorted(reversed(sets), key=revision_number) if is_rolling else []
-
-    def _adopted(self, item: PodOwner) -> list[Pod]:
-        """Return the pods without a controller that a workload would adopt."""
-        selector = item.spec.selector
-        if isinstance(selector, Mapping):
-            selector = LabelSelector(match_labels=selector or template_for(item, "").metadata.labels)
-        matches = self._orphan_index.select((item.namespace,), selector.compiled) if selector else ()
-        return [self._orphans[k] for k in matches]
+        for each in self._replica_sets[item.kind, item.key]:
+            for _ in self._vacancies.of(each, self.pods[each.kind, each.key]):
+                if next(places, None) is not None or is_rolling:
+                    yield each
+        if n_left := sum(1 for _ in islice(places, MAX_PODS + 1)):
+            label = self._owners.revision_label(item)
+            newest = newest_replica_set(item, label, sets) if sets else _first_replica_set(item)
+            if (newest.kind, newest.key) not in self._owners.workloads:
+                newest = with_metadata(newest, creation_timestamp=item.metadata.creation_timestamp)
+            yield from repeat(
+                with_replicas(newest, min(newest.spec.replicas + n_left, item.spec.replicas)), n_left
+            )
 
     def new_objects(
-        self, item: PodOwner, places: Collection[str], *, is_edited: bool = False
+        self, item: PodOwner, vacancies: Collection[tuple[PodOwner, str]]
     ) -> Iterator[Pod | ReplicaSet]:
-        """Yield a pod for each place. A Deployment's go to its newest ReplicaSet, yielded first if new.
-
-        `is_edited` says that the workload's template is newer than all its pods.
-        """
-        owner, template = item, None
-        if places and isinstance(item, Deployment) and self._owners.kinds.row_of(item).revision_label:
-            sets = self._replica_sets[item.kind, item.key]
-            if item.spec.paused:  # it scales only those in use
-                sets = [each for each in sets if each.spec.replicas] or sets
-            if not (sets or is_edited):  # the ReplicaSet of its up-to-date pods may be missing from the input
-                pods = list(filter(self._owners.holds_place, self._pods[item.kind, item.key]))
-                current = up_to_date_pods(self._owners, item.spec.template, pods)
-                restored = missing_replica_sets(self._owners, item, current)
-                sets = [with_replicas(each, each.spec.replicas + len(places)) for each in restored]
-            owner = newest = max(sets, key=revision_number) if sets else _first_replica_set(item)
-            if (newest.kind, newest.key) not in self._owners.workloads:
-                owner = with_metadata(newest, creation_timestamp=item.metadata.creation_timestamp)
+        """Yield a pod for each of a workload's vacancies, after any ReplicaSet that the input lacks."""
+        for key, owner in {(owner.kind, owner.key): owner for owner, _ in vacancies}.items():
+            if isinstance(owner, ReplicaSet) and key not in self._owners.workloads:
                 yield owner
-            # A paused Deployment does not roll out its template, so its ReplicaSet keeps the earlier one.
-            template = (newest if item.spec.paused else item).spec.template
-            # Only the ReplicaSet's template has pod-template-hash, which its selector requires.
-            template = with_metadata(
-                template, labels=newest.spec.template.metadata.labels | template.metadata.labels
-            )
         numbers = map(str, count())
-        top_owner = (isinstance(item, ReplicaSet) and self._owners.of(item)) or item
         if isinstance(item, StatefulSet):
-            old_template = template_below_partition(self._owners, item, self._pods[item.kind, item.key])
-        for place in places:
-            if isinstance(item, StatefulSet):
-                template = old_template if keeps_revision(item, int(place)) else None
+            old_template = template_below_partition(self._owners, item, self.pods[item.kind, item.key])
+        for owner, place in vacancies:
+            is_held = isinstance(item, StatefulSet) and keeps_revision(item, int(place))
             suffix = place
-            while not suffix or f"{top_owner.key}-{suffix}" in self._pod_keys:
+            while not suffix or f"{item.key}-{suffix}" in self._pod_keys:
                 suffix = next(numbers)
-            self._pod_keys.add(f"{top_owner.key}-{suffix}")
-            yield from_template(owner, template_for(item, place, template), f"{top_owner.name}-{suffix}")
+            self._pod_keys.add(f"{item.key}-{suffix}")
+            template = template_for(owner, place, old_template if is_held else None)
+            yield from_template(owner, template, f"{item.name}-{suffix}")
 
 
 def _first_replica_set(deployment: Deployment) -> ReplicaSet:

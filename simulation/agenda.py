@@ -57,12 +57,12 @@ class Agenda:
         self._entry_count += 1
         heappush(self._heap, (self.clock.now + max(delay, 0), rank, self._entry_count, action, arguments))
 
-    def once(self, action: Callable[[], object], delay: int = 0) -> None:
-        """Schedule a callback with rank `LATE`, unless it is waiting already."""
+    def once(self, action: Callable[[], object], delay: int = 0, rank: int = LATE) -> None:
+        """Schedule a callback, unless it is waiting already."""
         if action not in self._batched:
             self._batched.add(action)
-            self.after(delay, self._batched.remove, LATE, action)
-            self.after(delay, action, LATE)
+            self.after(delay, self._batched.remove, rank, action)
+            self.after(delay, action, rank)
 
     @property
     def next_time(self) -> int | None:

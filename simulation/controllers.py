@@ -8,7 +8,6 @@ A `WorkloadKey` is the pair of a workload's kind and its `namespace/name`.
 Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,daemon,job}.
 """
 
-from collections import defaultdict
 from collections.abc import Iterable
 
 from ..models.kubernetes.controllers import (
@@ -35,8 +34,9 @@ from ..models.lifecycle.owners import (
     with_replicas,
 )
 from ..models.lifecycle.revisions import (
-    equal_templates,
     missing_replica_sets,
+    newest_replica_set,
+    revision_number,
     scaled_replica_sets,
     shows_rollout,
     template_below_partition,
@@ -45,8 +45,6 @@ from ..models.lifecycle.rollouts import (
     RollingWorkload,
     RolloutProgress,
     deployment_sizes,
-    new_replica_set,
-    template_hash,
 )
 from ..models.lifecycle.scaling import Vacancies, surplus_pods, template_for
 from ..models.lifecycle.surplus import ordinals_of, retention_rank
@@ -79,7 +77,7 @@ class Controllers:
         self.jobs = Jobs(world, pod_groups)
         self.operators = Operators(world, disruptions, self._owned_pods)
         # Dictionaries with None values are ordered sets.
-        self._replica_sets: dict[WorkloadKey, dict[str, None]] = {}  # by their Deployment
+        self._replica_sets: dict[WorkloadKey, dict[str, ReplicaSet]] = {}  # by their Deployment
         self._scaled: set[WorkloadKey] = set()  # Deployments whose new count has yet to take effect
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
         self._dirty_nodes: dict[str, None] = {}  # the nodes on which to reconcile the DaemonSets
@@ -95,25 +93,19 @@ class Controllers:
     def _restore_revisions(self) -> None:
         """Continue the input's rollouts, and create the ReplicaSets that it lacks but has the pods of."""
         world = self._world
-        pods_by_workload: dict[WorkloadKey, list[Pod]] = defaultdict(list)
-        for pod in world.objects.all(Pod):
-            if (owner := world.owners.of(pod)) and world.owners.holds_place(pod):
-                pods_by_workload[owner.kind, owner.key].append(pod)
-        for key, pods in pods_by_workload.items():
+        for key, pods in world.owners.dependents(
+            filter(world.owners.holds_place, world.objects.all(Pod))
+        ).items():
             item = world.owners.workloads[key]
-            if isinstance(item, Deployment) and self._revision_label(item):
+            if isinstance(item, Deployment) and world.owners.revision_label(item):
                 for replica_set in missing_replica_sets(world.owners, item, pods):
                     world.put(replica_set)
                 for pod in (pod for pod in pods if owner_key(pod) == key):  # only in hand-written input
-                    newest, _ = self._replica_sets_of(item)
+                    newest = self._newest_replica_set(item)
                     world.edit(pod, meta={"owner_references": owned_by(newest, "", {}).owner_references})
             elif isinstance(item, RollingWorkload) and shows_rollout(world.owners, item, pods):
                 self._owned_pods.record_outdated(item)
                 self._rolling.add(key)
-
-    def _revision_label(self, item: PodOwner) -> str:
-        """Return the hash label of a workload that runs its pods through ReplicaSets; empty for another."""
-        return self._world.owners.kinds.row_of(item).revision_label if isinstance(item, Deployment) else ""
 
     # -- work queue ------------------------------------------------------------
 
@@ -138,7 +130,7 @@ class Controllers:
             if new is None:
                 sets.pop(item.key, None)
             else:
-                sets[item.key] = None
+                sets[item.key] = item
             self._enqueue(parent)
         self._enqueue((item.kind, item.key))
 
@@ -155,7 +147,7 @@ class Controllers:
             self._owned_pods.record_change(key, pod, exists=new is not None)
             if not is_daemon(pod) or key not in world.owners.workloads:
                 self._enqueue(key)
-            elif old is None or new is None or pod.is_terminal or key in self._rolling:
+            elif not (old and new and is_daemon(old)) or pod.is_terminal or key in self._rolling:
                 self._enqueue_node(target_node(pod))
         for owner in world.owners.chain(pod):
             if isinstance(owner, Deployment):  # a rollout waits for pods
@@ -196,7 +188,7 @@ class Controllers:
                 self._reconcile_ordinals(item)
             elif isinstance(item, Job):
                 self._reconcile_job(item)
-            elif isinstance(item, Deployment) and self._revision_label(item):
+            elif isinstance(item, Deployment) and self._world.owners.revision_label(item):
                 self._reconcile_deployment(item)
             elif not (isinstance(item, Deployment) and self._roll_out(item)):
                 pods = self._owned_pods.pods(item)
@@ -278,18 +270,18 @@ class Controllers:
 
     def _reconcile_deployment(self, item: Deployment) -> None:
         """Move a Deployment's replicas from its old ReplicaSets to the one for its current template."""
-        newest, old_sets = self._replica_sets_of(item)
-        was_scaled = (item.kind, item.key) in self._scaled
-        self._scaled.discard((item.kind, item.key))
-        in_use = {each.key: each for each in (newest, *old_sets) if each.spec.replicas}
-        if item.spec.paused or (was_scaled and len(in_use) > 1):
+        in_use = {each.key: each for each in self._replica_sets_of(item) if each.spec.replicas}
+        if item.spec.paused or (item.kind, item.key) in self._scaled:
+            self._scaled.discard((item.kind, item.key))
             for scaled in scaled_replica_sets(item, in_use.values()):
                 self._resize(in_use[scaled.key], scaled.spec.replicas)
-            newest, old_sets = self._replica_sets_of(item)
+        newest = self._newest_replica_set(item)
         if item.spec.paused:  # it rolls nothing out
             if not in_use:
                 self._resize(newest, item.spec.replicas)
             return
+        old_sets = [each for each in reversed(self._replica_sets_of(item)) if each.key != newest.key]
+        old_sets.sort(key=revision_number)  # the oldest shrinks first
         sizes = [each.spec.replicas for each in old_sets]
         n_old = sum(sizes)
         if item.spec.strategy.type == "Recreate":  # it also waits for terminating pods
@@ -303,22 +295,17 @@ class Controllers:
         for replica_set, size in zip(old_sets, sizes, strict=True):
             self._resize(replica_set, size)
 
-    def _replica_sets_of(self, item: Deployment) -> tuple[ReplicaSet, list[ReplicaSet]]:
-        """Return the ReplicaSet of a Deployment's current template, created if missing, and the others."""
-        template = item.spec.template
-        revision, label = template_hash(template), self._revision_label(item)
-        keys = self._replica_sets.get((item.kind, item.key), ())
-        sets = [stored for key in keys if (stored := self._world.objects.get(ReplicaSet, key)) is not None]
-        by_template = (
-            replica_set for replica_set in sets if equal_templates(replica_set.spec.template, template, label)
-        )
-        by_name = (replica_set for replica_set in sets if replica_set.name == f"{item.name}-{revision}")
-        newest = next(by_template, None) or next(by_name, None)
-        if newest is None:
-            # The first ReplicaSet starts at full size; a later one grows during the rollout.
-            newest = new_replica_set(item, label, revision, 0 if keys else item.spec.replicas)
-            self._world.put(newest)
-        return newest, [replica_set for replica_set in sets if replica_set is not newest]
+    def _replica_sets_of(self, item: KubeObject) -> list[ReplicaSet]:
+        return list(self._replica_sets.get((item.kind, item.key), {}).values())
+
+    def _newest_replica_set(self, item: Deployment) -> ReplicaSet:
+        """Return the ReplicaSet that a Deployment grows, and create it if it is missing."""
+        sets = self._replica_sets_of(item)
+        newest = newest_replica_set(item, self._world.owners.revision_label(item), sets)
+        if not sets:  # the first starts at full size; a later one grows during the rollout
+            newest = with_replicas(newest, item.spec.replicas)
+        self._world.put(newest)
+        return newest
 
     def _available(self, item: ReplicaSet) -> int:
         """Count a ReplicaSet's ready pods, without surplus ones that are about to be deleted."""
@@ -371,8 +358,7 @@ class Controllers:
 
     def delete(self, item: KubeObject) -> None:
         """Delete a workload and the objects it owns."""
-        for key in list(self._replica_sets.get((item.kind, item.key), ())):
-            if replica_set := self._world.objects.get(ReplicaSet, key):
-                self.delete(replica_set)
+        for replica_set in self._replica_sets_of(item):
+            self.delete(replica_set)
         self.operators.ended.add((item.kind, item.key))
         self._world.change(item, None)

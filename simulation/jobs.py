@@ -9,7 +9,7 @@ from ..models.kubernetes.annotations import COMPLETION_INDEX, NEEDS_ADMISSION
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.pod import Pod, PodSchedulingGroup
 from ..models.lifecycle.jobs import has_ended, with_index
-from ..models.lifecycle.owners import with_spec, with_status
+from ..models.lifecycle.owners import is_active, with_spec, with_status
 from .pod_groups import PodGroups
 from .world import World
 
@@ -41,7 +41,7 @@ class Jobs:
 
     def effective(self, job: Job, pods: list[Pod]) -> Job:
         """Return a Job as its controller acts on it: with its group, and empty if stopped."""
-        active = (pod for pod in pods if not (pod.is_terminal or pod.is_terminating))
+        active = filter(is_active, pods)
         if job.spec.suspend and any(NEEDS_ADMISSION in pod.metadata.annotations for pod in active):
             self._admitted.add(job.key)
         if (group := self._groups.of_job(job)) is not None:

@@ -7,6 +7,7 @@ Source: kubernetes pkg/controller/controller_ref_manager.go, controller_utils.go
 
 from collections import Counter
 from dataclasses import replace
+from typing import Final
 
 from ..models.kubernetes.admission import PriorityClasses, admit
 from ..models.kubernetes.admission_policies import ResourceQuota
@@ -14,19 +15,31 @@ from ..models.kubernetes.budgets import is_healthy
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod, PodSpec, PodTemplateSpec
 from ..models.kubernetes.storage import PersistentVolumeClaim
+from ..models.lifecycle.adoption import Adopters
 from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims, with_volume_claims
-from ..models.lifecycle.owners import is_built_in, is_controller, owned_by, owner_key, with_spec
+from ..models.lifecycle.owners import (
+    OWNER_MODELS,
+    PodOwner,
+    is_built_in,
+    is_controller,
+    owned_by,
+    owner_key,
+    with_spec,
+)
 from ..models.lifecycle.pod_factory import PodFactory, from_template
 from ..models.lifecycle.quotas import Quotas
-from ..models.lifecycle.revisions import resumes_rollout, up_to_date_pods
+from ..models.lifecycle.revisions import resumes_rollout, rolled_back_pods, up_to_date_pods
 from ..models.lifecycle.rollouts import RollingWorkload, updates_pod
 from ..models.snapshot import Snapshot
+from .agenda import EARLY
 from .snapshots import objects_of, snapshot_of_store
 from .world import World
 
 WorkloadKey = tuple[str, str]
 """Kind and key of a workload."""
+
+_UNKNOWN_TEMPLATE: Final = PodTemplateSpec()  # that of a pod which is already outdated in the input
 
 
 class OwnedPods:
@@ -42,6 +55,26 @@ class OwnedPods:
         self._next_number: Counter[WorkloadKey] = Counter()
         # For each workload: the template spec and the factory of its last pod, and that pod.
         self._template_pods: dict[WorkloadKey, tuple[PodSpec, PodFactory, Pod]] = {}
+        self._adopters = Adopters(world.owners)
+        # Bare pods are ignored until there is a workload that may adopt them.
+        self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
+        world.listeners.add(self._workload_changed, *OWNER_MODELS)
+
+    def _workload_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        if not (old and new) and isinstance(item := old or new, PodOwner) and self._adopters.selector(item):
+            self._adopters = Adopters(self._world.owners)
+            self._world.listeners.wake(self._pod_subscription)
+            self._world.agenda.once(self._adopt_all, rank=EARLY)  # before the workload creates pods
+
+    def _pod_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
+        has_new_labels = new is not None and (old is None or old.metadata.labels != new.metadata.labels)
+        if has_new_labels and isinstance(new, Pod) and self._adopters.adopted(new) is not new:
+            self._world.agenda.once(self._adopt_all, rank=EARLY)
+
+    def _adopt_all(self) -> None:
+        for pod in self._world.objects.all(Pod):
+            if (adopted := self._adopters.adopted(pod)) is not pod:
+                self._world.change(pod, adopted)
 
     def parent(self, item: KubeObject) -> WorkloadKey | None:
         """Return the simulated workload that controls an object, None if there is none."""
@@ -70,6 +103,9 @@ class OwnedPods:
         if old.spec.template != new.spec.template:
             for pod in pods:
                 self.earlier_templates.setdefault(pod.key, old.spec.template)
+            for pod in rolled_back_pods(self._world.owners, old.spec.template, new.spec.template, pods):
+                if self.earlier_templates[pod.key] is _UNKNOWN_TEMPLATE:
+                    del self.earlier_templates[pod.key]
         elif resumes_rollout(old, new, pods):
             self.record_outdated(new)
 
@@ -78,7 +114,7 @@ class OwnedPods:
         pods = self.pods(item)
         current = {pod.key for pod in up_to_date_pods(self._world.owners, item.spec.template, pods)}
         for pod in (pod for pod in pods if pod.key not in current):
-            self.earlier_templates.setdefault(pod.key, template_of(pod))
+            self.earlier_templates.setdefault(pod.key, _UNKNOWN_TEMPLATE)
 
     def is_due(self, item: RollingWorkload, pod: Pod) -> bool:
         """Whether a rollout has yet to replace a pod."""

@@ -169,10 +169,12 @@ def _with_manifest(changed: ChangedCluster, old: Any, raw: Mapping[str, Any]) ->
     if isinstance(new, (Pod, PodGroup, CompositePodGroup)):
         new = _admitted(changed, old, new)
     notes = list(changed.notes)
-    # An edited template starts a rollout, for which the first original is kept. The raw templates are
-    # compared, because a field that the model drops, such as an annotation, starts one too.
+    # An edited template starts a rollout, for which the first original is kept. So does a field that the
+    # model drops, such as an annotation.
     owner, edited = as_pod_owner(old, kinds), as_pod_owner(new, kinds)
-    if owner and owner.spec.template and _template(raw) != _template(old.to_manifest()):
+    template = _template(new.to_manifest())
+    is_edited = template != _template(old.to_manifest()) or _has_dropped_fields(_template(raw), template)
+    if owner and owner.spec.template and is_edited:
         originals = {(old.kind, old.key): owner.spec.template, **changed.snapshot.original_templates}
         changed = replace(changed, snapshot=replace(changed.snapshot, original_templates=originals))
         if kinds.row_of(old).template_edit == "rejected" and not _is_mutable(changed.snapshot, old, new):
@@ -218,6 +220,13 @@ def _is_mutable(snapshot: Snapshot, old: object, new: object) -> bool:
 def _template(raw: Mapping[str, Any]) -> Any:
     spec = raw.get("spec") or {}
     return [part.get("template") for part in spec.get("reducedPodSets", [spec])]
+
+
+def _has_dropped_fields(raw: Any, parsed: Any) -> bool:
+    """Whether part of a manifest has a field that it lacks after parsing."""
+    if isinstance(raw, dict) and isinstance(parsed, dict):
+        return any(key not in parsed or _has_dropped_fields(raw[key], parsed[key]) for key in raw)
+    return isinstance(raw, list) and isinstance(parsed, list) and any(map(_has_dropped_fields, raw, parsed))
 
 
 def _admitted(changed: ChangedCluster, old: Any, new: Any) -> Any:

@@ -85,7 +85,7 @@ def delete_and_recreate_pods(
     )
     failed_indexes = Counter(owner_key(pod) for pod in pods if pod.key in effects.failed_indexes)
     next_indexes = [(owners.workloads[key], count) for key, count in failed_indexes.items()]
-    return with_missing_pods(changed, next_indexes) if next_indexes else changed
+    return with_missing_pods(changed, next_indexes)
 
 
 def _not_nominated(pod: Pod, names: Collection[str]) -> Pod:

@@ -18,10 +18,11 @@ from ...models.kubernetes.pod import Pod
 from ...models.lifecycle.owners import (
     Owners,
     PodOwner,
-    active_pods,
     as_pod_owner,
+    is_active,
     with_metadata,
     with_replicas,
+    with_spec,
 )
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
@@ -33,7 +34,7 @@ from ..size_limits import MAX_PODS
 from .references import find, with_object
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Mapping, Sequence
 
     from ...models.inputs.changes import ChangedCluster, ScaleWorkload
 
@@ -57,34 +58,43 @@ def resized(changed: ChangedCluster, item: PodOwner, replicas: int) -> ChangedCl
     owners = Owners(changed.snapshot)
     if parent := owners.of(item):
         raise KubestowError(f"{title(item)} is managed by {title(parent)}; scale that instead")
-    sets = {each.key: each for each in changed.snapshot.replica_sets}
-    in_use = [each for each in sets.values() if each.spec.replicas and owners.of(each) == item]
-    parts: Sequence[PodOwner] = [item]
-    if isinstance(item, Deployment) and len(in_use) > 1:
-        parts = in_use = scaled_replica_sets(item, in_use)
-        sets.update((each.key, each) for each in in_use)
-    before = replace(changed.snapshot, replica_sets=tuple(sets.values()))
-    surplus = {pod.key: None for each in parts for pod in surplus_pods(each, active_pods(before, each))}
-    changed = replace(
+    before, key = changed.snapshot, (item.kind, item.key)
+    expander, in_use = Expander(owners, before.pods), []
+    if isinstance(item, Deployment) and owners.revision_label(item):
+        unedited = with_spec(item, template=before.original_templates.get(key, item.spec.template))
+        in_use = scaled_replica_sets(item, expander.replica_sets(unedited))
+        sets = {each.key: each for each in (*before.replica_sets, *in_use)}
+        before = replace(before, replica_sets=tuple(sets.values()))
+    parts: Sequence[PodOwner] = in_use if len(in_use) > 1 else [item]
+    pods = Owners(before).dependents(filter(is_active, expander.pods[key]))
+    surplus = [pod.key for each in parts for pod in surplus_pods(each, pods[each.kind, each.key])]
+    changed = without_unwanted_pods(replace(changed, snapshot=before), surplus, {})
+    return with_missing_pods(changed, [(item, MAX_PODS)])
+
+
+def without_unwanted_pods(
+    changed: ChangedCluster, removed: Sequence[str], recreated: Mapping[str, str]
+) -> ChangedCluster:
+    """Remove some pods, by key, and recreate others, which are given with their former nodes."""
+    gone, added = set(removed), set(changed.new_pods)
+    return replace(
         changed,
-        snapshot=without_pods(before, surplus, ()),
-        removed=(*changed.removed, *surplus),
-        new_pods=tuple(key for key in changed.new_pods if key not in surplus),
-        recreated={key: node for key, node in changed.recreated.items() if key not in surplus},
+        snapshot=without_pods(changed.snapshot, gone, recreated),
+        removed=(*changed.removed, *(key for key in removed if key not in added)),
+        new_pods=tuple(key for key in changed.new_pods if key not in gone),
+        recreated={key: node for key, node in {**changed.recreated, **recreated}.items() if key not in gone},
     )
-    return with_missing_pods(changed, [(each, MAX_PODS) for each in (item, *in_use)])
 
 
-def with_missing_pods(changed: ChangedCluster, limits: Iterable[tuple[PodOwner, int]]) -> ChangedCluster:
+def with_missing_pods(changed: ChangedCluster, limits: Sequence[tuple[PodOwner, int]]) -> ChangedCluster:
     """Create the missing pods of some workloads, up to a limit for each, and note admission's rejections."""
+    if not limits:
+        return changed
     before = changed.snapshot
     expander = Expander(Owners(before), before.pods)
     objects: list[Pod | ReplicaSet] = []
     for item, limit in limits:
-        is_edited = (item.kind, item.key) in before.original_templates
-        objects += expander.new_objects(
-            item, list(islice(expander.vacancies(item), limit)), is_edited=is_edited
-        )
+        objects += expander.new_objects(item, list(islice(expander.vacancies(item), limit)))
     sets = (*before.replica_sets, *(each for each in objects if isinstance(each, ReplicaSet)))
     pods = (with_metadata(each, creation_timestamp=before.now) for each in objects if isinstance(each, Pod))
     after, notes = with_new_pods(replace(before, replica_sets=sets), pods)

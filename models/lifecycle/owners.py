@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from typing import Final, TypeVar, get_args
 from uuid import NAMESPACE_URL, uuid5
@@ -23,6 +24,7 @@ from ..snapshot import OBJECT_FIELDS, Snapshot
 from .surplus import ordinal_of, ordinals_of
 
 _Object = TypeVar("_Object", bound=KubeModel)
+_Owned = TypeVar("_Owned", bound=KubeObject)
 
 PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
 
@@ -182,6 +184,18 @@ class Owners:
         chain = self.chain(item)
         return chain[-1] if chain else None
 
+    def dependents(self, objects: Iterable[_Owned]) -> defaultdict[tuple[str, str], list[_Owned]]:
+        """Group objects by the kind and key of each workload above them."""
+        groups = defaultdict(list)
+        for item in objects:
+            for owner in self.chain(item):
+                groups[owner.kind, owner.key].append(item)
+        return groups
+
+    def revision_label(self, item: PodOwner) -> str:
+        """Return the hash label of a workload that runs its pods through ReplicaSets; empty for another."""
+        return self.kinds.row_of(item).revision_label if isinstance(item, Deployment) else ""
+
     def scale_of(self, pod: Pod) -> tuple[str, int] | None:
         """Return the workload whose replicas a PodDisruptionBudget expects for a pod, and their number."""
         owner = self.top(pod)
@@ -241,15 +255,14 @@ class Owners:
 
 
 def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:
-    """Return a workload's pods that have not finished and are not terminating."""
-    owners = Owners(snapshot)
-    return [
-        pod
-        for pod in snapshot.pods
-        if pod.namespace == item.namespace
-        and not (pod.is_terminal or pod.is_terminating)
-        and any((owner.kind, owner.name) == (item.kind, item.name) for owner in owners.chain(pod))
-    ]
+    """Return a workload's active pods."""
+    pods = (pod for pod in snapshot.pods if pod.namespace == item.namespace and is_active(pod))
+    return Owners(snapshot).dependents(pods)[item.kind, item.key]
+
+
+def is_active(pod: Pod) -> bool:
+    """Whether a pod has not finished and is not terminating."""
+    return not (pod.is_terminal or pod.is_terminating)
 
 
 def with_replicas(item: _Object, count: int) -> _Object:

@@ -12,9 +12,9 @@ from ..kubernetes.annotations import REVISION, VPA_UPDATES
 from ..kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ..kubernetes.label_selectors import int64
 from .daemons import is_daemon
-from .owners import owner_key, with_metadata, with_replicas, with_spec
-from .rollouts import RollingWorkload, new_replica_set, rollout_limits, updates_pod
-from .surplus import ordinal_of
+from .owners import is_active, owner_key, with_metadata, with_replicas, with_spec
+from .rollouts import RollingWorkload, new_replica_set, rollout_limits, template_hash, updates_pod
+from .surplus import creation_time, ordinal_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -41,8 +41,7 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
 
     def recency(pod: Pod) -> tuple[int, bool, bool, float, int]:
         """Return a sort key that is largest for a pod of the newest revision."""
-        owner, created = owners.of(pod), pod.metadata.creation_timestamp
-        seconds = created.timestamp() if created else 0.0
+        owner, seconds = owners.of(pod), creation_time(pod)
         is_updatable = not owners.is_below_partition(pod)  # a StatefulSet keeps those below its partition
         return revision_number(owner), is_updatable, bool(revision_of(pod)[1]), seconds, ordinal_of(pod)
 
@@ -67,13 +66,37 @@ def shows_rollout(owners: Owners, item: RollingWorkload, pods: Sequence[Pod]) ->
     )
 
 
-def missing_replica_sets(owners: Owners, item: Deployment, pods: Sequence[Pod]) -> Iterator[ReplicaSet]:
-    """Yield the ReplicaSets of the `pods` for which a Deployment stands in, the newest first."""
-    label, sizes = owners.kinds.row_of(item).revision_label, Counter(map(owner_key, pods))
-    current = up_to_date_pods(owners, item.spec.template, pods)
-    for kind, key in dict.fromkeys(map(owner_key, (*current, *pods))):
-        if kind == "ReplicaSet":
-            yield new_replica_set(item, label, key.removeprefix(f"{item.key}-"), sizes[kind, key])
+def missing_replica_sets(owners: Owners, item: Deployment, pods: Iterable[Pod]) -> Iterator[ReplicaSet]:
+    """Yield the ReplicaSets that a Deployment's `pods` name but the input lacks, the newest first."""
+    pods = list(filter(is_active, pods))
+    unlisted = [pod for pod in pods if owner_key(pod) not in owners.workloads]
+    unlisted.sort(key=creation_time, reverse=True)
+    current = up_to_date_pods(owners, item.spec.template, pods) if unlisted else []
+    sizes, label = Counter(map(owner_key, unlisted)), owners.revision_label(item)
+    for key, pod in {owner_key(pod): pod for pod in (*current, *unlisted)}.items():
+        if key in sizes:
+            # Unless it is paused, some pods have its template. If none seem to, a webhook has changed them.
+            template = _template_like(pod, item) if current or item.spec.paused else item.spec.template
+            revision = key[1].removeprefix(f"{item.key}-")
+            yield new_replica_set(with_spec(item, template=template), label, revision, sizes[key])
+
+
+def newest_replica_set(item: Deployment, label: str, sets: Sequence[ReplicaSet]) -> ReplicaSet:
+    """Return the ReplicaSet that a Deployment grows: the one with its template, or else a new, empty one.
+
+    Templates may differ only in fields that are not read, so the highest revision breaks ties. A paused
+    Deployment keeps to the ReplicaSets that it has, and prefers those in use.
+
+    Source: kubernetes pkg/controller/deployment/util (FindNewReplicaSet, FindActiveOrLatest).
+    """
+    if item.spec.paused:
+        sets = [each for each in sets if each.spec.replicas] or sets
+    matching = [each for each in sets if equal_templates(each.spec.template, item.spec.template, label)]
+    if matching or (sets and item.spec.paused):
+        return max(matching or sets, key=revision_number)
+    new = new_replica_set(item, label, template_hash(item.spec.template), 0)
+    new = with_metadata(new, annotations={REVISION: str(max(map(revision_number, sets), default=0) + 1)})
+    return next((each for each in sets if each.name == new.name), new)
 
 
 def scaled_replica_sets(item: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
@@ -99,7 +122,12 @@ def scaled_replica_sets(item: Deployment, sets: Iterable[ReplicaSet]) -> list[Re
 
 def template_below_partition(owners: Owners, item: StatefulSet, pods: Iterable[Pod]) -> PodTemplateSpec:
     """Return the template of a StatefulSet's old revision, as far as a pod below its partition shows it."""
-    template, sibling = item.spec.template, next(filter(owners.is_below_partition, pods), None)
+    return _template_like(next(filter(owners.is_below_partition, pods), None), item)
+
+
+def _template_like(sibling: Pod | None, item: RollingWorkload) -> PodTemplateSpec:
+    """Return a workload's template, or that of an earlier revision if one of its pods shows one."""
+    template = item.spec.template
     if sibling is None or _could_come_from(sibling, template):
         return template
     spec = with_spec(sibling, node_name=None, volumes=template.spec.volumes).spec  # its claims are its own
@@ -107,19 +135,27 @@ def template_below_partition(owners: Owners, item: StatefulSet, pods: Iterable[P
 
 
 def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]) -> bool:
-    """Whether an edit of the update strategy releases pods that it held back, or comes during a rollout."""
-
-    def strategy(item: RollingWorkload) -> object:
-        return (
-            (item.spec.paused, item.spec.strategy)
-            if isinstance(item, Deployment)
-            else item.spec.update_strategy
-        )
-
-    return strategy(before) != strategy(after) and (
+    """Whether an edit releases pods that the update strategy held back, or comes during a rollout."""
+    hashes = {revision_of(pod)[1] for pod in pods} - {""}  # the pods that kubestow creates have none
+    replica_sets = {key for kind, key in map(owner_key, pods) if kind == "ReplicaSet"}
+    return before.spec != after.spec and (
         any(updates_pod(after, pod) and not updates_pod(before, pod) for pod in pods)
-        or len(set(map(revision_of, pods))) > 1
+        or len(hashes or replica_sets) > 1
     )
+
+
+def rolled_back_pods(
+    owners: Owners, before: PodTemplateSpec, after: PodTemplateSpec, pods: Sequence[Pod]
+) -> list[Pod]:
+    """Return the pods of the earlier revision to which an edit of the template returns, if it does."""
+    current = up_to_date_pods(owners, before, pods)
+    # A ReplicaSet records its template. Other pods are known to be outdated only beside an up-to-date one.
+    outdated = [
+        pod
+        for pod in pods
+        if isinstance(owners.of(pod), ReplicaSet) or (current and not _could_come_from(pod, before))
+    ]
+    return up_to_date_pods(owners, after, outdated) if before != after else []
 
 
 def equal_templates(first: PodTemplateSpec, second: PodTemplateSpec, hash_label: str) -> bool:

@@ -13,9 +13,9 @@ from ..kubernetes.budgets import pod_count
 from ..kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, ReplicaSetSpec, StatefulSet
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from ..snapshot import Snapshot
-from .owners import Owners, keeps_revision, owned_by, with_metadata
+from .owners import Owners, keeps_revision, owned_by, owner_key, with_metadata
 from .scaling import place_of
-from .surplus import deletion_rank, ordinal_of, retention_rank
+from .surplus import creation_time, deletion_rank, ordinal_of, retention_rank
 
 RollingWorkload = Deployment | StatefulSet | DaemonSet
 
@@ -84,7 +84,10 @@ class RolloutProgress:
         self._item = item
         self.updated = {self.place(pod): pod for pod in updated}
         if isinstance(item, Deployment):
-            outdated = sorted(outdated, key=deletion_rank)
+            # The oldest ReplicaSet shrinks first, and its oldest pod tells its age.
+            outdated = sorted(outdated, key=creation_time)
+            since = {owner_key(pod): creation_time(pod) for pod in reversed(outdated)}
+            outdated.sort(key=lambda pod: (since[owner_key(pod)], deletion_rank(pod)))
         elif isinstance(item, StatefulSet):
             outdated = sorted(outdated, key=ordinal_of, reverse=True)
         self.outdated: dict[str, Pod] = {}

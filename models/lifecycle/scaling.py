@@ -18,7 +18,7 @@ from ..kubernetes.pod import Pod, PodTemplateSpec
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import target_node
 from .jobs import desired_pods, job_labels, starts_pods, unfinished_indexes
-from .owners import Owners, PodOwner, with_metadata
+from .owners import Owners, PodOwner, is_active, with_metadata
 from .surplus import deletion_rank, ordinal_of, ordinals_of
 
 
@@ -58,7 +58,7 @@ def surplus_pods(item: PodOwner, pods: Sequence[Pod]) -> list[Pod]:
         ordinals = ordinals_of(item)
         condemned = (pod for pod in pods if ordinal_of(pod) >= 0 and ordinal_of(pod) not in ordinals)
         return sorted(condemned, key=ordinal_of, reverse=True)
-    active = [pod for pod in pods if not (pod.is_terminal or pod.is_terminating)]
+    active = list(filter(is_active, pods))
     size = (
         desired_pods(item, item.status.succeeded, len(active))
         if isinstance(item, Job)

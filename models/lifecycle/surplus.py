@@ -15,7 +15,6 @@ def deletion_rank(pod: Pod) -> tuple[bool, bool, bool, int, float]:
 
     Unbound pods go first, then those not running, those not ready, the cheapest to delete, and the newest.
     """
-    created = pod.metadata.creation_timestamp
     owner = pod.metadata.controller
     ready = pod.condition("Ready")
     # The Job controller ignores the deletion cost.
@@ -25,14 +24,19 @@ def deletion_rank(pod: Pod) -> tuple[bool, bool, bool, int, float]:
         pod.status.phase in (None, "Running"),
         ready is None or ready.status == "True",
         cost or 0,
-        -created.timestamp() if created is not None else 0.0,
+        -creation_time(pod),
     )
 
 
 def retention_rank(pod: Pod) -> tuple[bool, bool, float]:
     """Return a sort key that is smallest for the pod that a DaemonSet keeps, of several for one node."""
+    return pod.is_terminating, not pod.spec.node_name, creation_time(pod)
+
+
+def creation_time(pod: Pod) -> float:
+    """Return when a pod was created, in seconds since 1970; 0 if that is unknown."""
     created = pod.metadata.creation_timestamp
-    return pod.is_terminating, not pod.spec.node_name, created.timestamp() if created else 0.0
+    return created.timestamp() if created else 0.0
 
 
 def ordinal_of(pod: Pod) -> int:

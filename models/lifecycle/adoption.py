@@ -1,0 +1,51 @@
+"""Find the workload that adopts a bare pod, which is one without a controller.
+
+A Job selects its own uid, and a Deployment adopts only through its ReplicaSets, which select their hash.
+
+Source: kubernetes pkg/controller/controller_ref_manager.go.
+"""
+
+from collections.abc import Mapping
+from functools import cached_property
+
+from ..kubernetes.controllers import Deployment, Job, StatefulSet
+from ..kubernetes.label_index import SelectorIndex
+from ..kubernetes.label_selectors import CompiledSelector, LabelSelector
+from ..kubernetes.pod import Pod
+from .owners import Owners, PodOwner, is_active, owned_by, with_metadata
+from .surplus import ordinal_of
+
+
+class Adopters:
+    """Matches bare pods with the workloads of `owners`."""
+
+    def __init__(self, owners: Owners) -> None:
+        self._owners = owners
+
+    @cached_property
+    def _index(self) -> SelectorIndex[PodOwner]:
+        workloads = self._owners.workloads.values()
+        return SelectorIndex(
+            ((item.namespace,), selector, item) for item in workloads if (selector := self.selector(item))
+        )
+
+    def selector(self, item: PodOwner) -> CompiledSelector | None:
+        """Return the selector of the pods that a workload adopts; None if it adopts none."""
+        if isinstance(item, Job | Deployment) or item.metadata.deletion_timestamp or not item.spec.template:
+            return None
+        selector, labels = item.spec.selector, item.spec.template.metadata.labels
+        if isinstance(selector, Mapping):
+            selector = LabelSelector(match_labels=selector or labels)
+        if selector and (label := self._owners.kinds.controller_row(item).revision_label):
+            required = {**selector.match_labels, label: labels.get(label, "")}
+            selector = LabelSelector(match_labels=required, match_expressions=selector.match_expressions)
+        return selector.compiled if selector else None
+
+    def adopted(self, pod: Pod) -> Pod:
+        """Return a pod with a reference to the workload that adopts it, or else the same object."""
+        if pod.metadata.controller is None and is_active(pod):
+            for item in self._index.matching(pod.namespace, pod.metadata.labels):
+                if not isinstance(item, StatefulSet) or pod.name == f"{item.name}-{ordinal_of(pod)}":
+                    references = (*pod.metadata.owner_references, *owned_by(item, "", {}).owner_references)
+                    return with_metadata(pod, owner_references=references)
+        return pod
