@@ -8,7 +8,8 @@ from typing import Final
 
 from ..framework.events.changes import identity
 from ..models.kubernetes.annotations import RUNS_FOR
-from ..models.kubernetes.meta import KubeObject
+from ..models.kubernetes.budgets import is_healthy
+from ..models.kubernetes.meta import Condition, KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.eviction import (
@@ -25,7 +26,7 @@ _SECOND: Final = 1_000_000_000
 
 
 class Kubelet:
-    """All kubelets, and the controller that evicts pods from unreachable nodes.
+    """All kubelets, and the controllers that mark the pods of unreachable nodes unready and evict them.
 
     Parameters
     ----------
@@ -39,6 +40,7 @@ class Kubelet:
         self._unreachable_since: dict[str, int] = {}
         # The key and uid of the pods that have finished while their node was unreachable.
         self._ended_unreported: set[tuple[str, str]] = set()
+        self._marked_unready: set[str] = set()  # the uids of the pods that were ready until an outage
         world.listeners.add(self._changed, "Pod", "Node", only=PodLocation.ON_NODE)
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
@@ -129,7 +131,10 @@ class Kubelet:
         self._unreachable_since[node.name] = world.clock.now
         world.change(node, with_reachability(node, reachable=False))
         since = self._unreachable_since[node.name]
-        for pod in world.objects.pods_on(node.name).values():
+        for pod in list(world.objects.pods_on(node.name).values()):
+            if is_healthy(pod, {}, world.now):
+                self._marked_unready.add(identity(pod))
+                world.edit(pod, conditions=[Condition(type="Ready", status="False")])
             seconds = seconds_on_unreachable_node(pod, world.delays.unreachable_toleration / _SECOND)
             if seconds is not None:
                 time = round(seconds * _SECOND)
@@ -150,6 +155,9 @@ class Kubelet:
         self._world.change(node, with_reachability(node, reachable=True))
         for pod in list(self._world.objects.pods_on(node.name).values()):
             key, uid = pod.key, identity(pod)
+            if uid in self._marked_unready:
+                self._marked_unready.remove(uid)
+                self._world.edit(pod, conditions=[Condition(type="Ready", status="True")])
             if pod.is_terminating:
                 self._remove_pod(key, uid)
             elif (key, uid) in self._ended_unreported:

@@ -1,0 +1,101 @@
+"""simulate, what-if and --expand share their rules for revisions, bare pods and outages."""
+
+import cProfile
+import pstats
+from dataclasses import replace
+
+import pytest
+from support.builders.lifecycle import ZONE, cluster, with_metadata
+from support.builders.what_if import budget, changed, node, pod, workload
+from support.runners.simulation import Run
+
+from kubestow.instances.what_if.rollouts import with_started_rollouts
+from kubestow.models.inputs.scenario import SECOND, Drain, Put, Scale, Scenario, TimedEvent, Zone
+from kubestow.models.kubernetes.annotations import REVISION
+from kubestow.models.kubernetes.pod import Pod
+from kubestow.models.lifecycle.owners import workloads_in
+
+NODES = [node("a", "x", "20"), node("b", "y", "20")]
+
+
+def simulate(snapshot, *actions):
+    """Run an action each minute."""
+    events = tuple(TimedEvent(60 * k * SECOND, action) for k, action in enumerate(actions, start=1))
+    return Run(Scenario(name="s", snapshot=snapshot, duration=300 * SECOND, events=events))
+
+
+def final_pods(snapshot, *actions):
+    return simulate(snapshot, *actions).simulation.world.objects.all(Pod)
+
+
+@pytest.mark.parametrize(
+    "cpus, paused, newest",
+    [("111", False, "web-3"), ("212", False, "web-2"), ("222", True, "web-3")],
+    ids=["restarted", "rolled back", "edited while paused"],
+)
+def test_commands_grow_the_same_replica_set(cpus, paused, newest):
+    sets = [
+        with_metadata(
+            workload("ReplicaSet", f"web-{k}", cpu, owner="Deployment/web", replicas=0),
+            "annotations",
+            {REVISION: str(k)},
+        )
+        for k, cpu in enumerate(cpus, start=1)
+    ]
+    objects = [*NODES, workload("Deployment", "web", paused=paused), *sets]
+    for pods in (
+        cluster(*objects, expand=True).pods,
+        changed(cluster(*objects), {"scale": "deploy/web", "replicas": 1}).snapshot.pods,
+        final_pods(cluster(*objects)),
+    ):
+        assert [item.metadata.controller.name for item in pods] == [newest]
+
+
+@pytest.mark.parametrize("kind, total", [("ReplicaSet", 2), ("DaemonSet", 2), ("Deployment", 3)])
+def test_commands_adopt_the_same_bare_pods(kind, total):
+    item, bare = workload(kind, "web", **({} if kind == "DaemonSet" else {"replicas": 2})), pod("bare", "a")
+    expanded = cluster(*NODES, item, bare, expand=True)
+    for pods in (
+        expanded.pods,
+        final_pods(expanded),
+        final_pods(cluster(*NODES, item, bare)),
+        final_pods(cluster(*NODES, bare), Put(tuple(workloads_in(cluster(item))))),
+        final_pods(cluster(*NODES, item), Put(cluster(*NODES, bare).pods)),
+    ):
+        assert len(pods) == total
+
+
+@pytest.mark.parametrize("kind, left", [("ReplicaSet", []), ("StatefulSet", ["other-0"])])
+def test_scaling_down_deletes_adopted_pods(kind, left):
+    snapshot = cluster(*NODES, workload(kind, "web", replicas=2), pod("web-0", "a"), pod("other-0", "a"))
+    for pods in (
+        changed(snapshot, {"scale": f"{kind}/web", "replicas": 0}).snapshot.pods,
+        final_pods(snapshot, Scale(kind, "shop/web", 0)),
+    ):
+        assert [item.name for item in pods] == left
+
+
+def test_pod_on_an_unreachable_node_closes_its_pdb_until_the_node_is_back():
+    snapshot = cluster(*NODES, *(pod(on, on, "ReplicaSet/web") for on in "ab"), budget(minAvailable=1))
+    run = simulate(
+        snapshot, Zone(ZONE, "x", unreachable=True), Drain("b"), Zone(ZONE, "x", unreachable=False)
+    )
+    [time] = run.times("PodEvicted")
+    assert time >= 180
+
+
+@pytest.mark.slow
+def test_starting_rollouts_is_linear_in_the_workloads():
+    def calls(size):
+        names = [f"w{k}" for k in range(size)]
+        pods = (pod(f"{name}-0", "a", f"StatefulSet/{name}", terminating=True) for name in names)
+        before = cluster(*NODES, *(workload("StatefulSet", name) for name in names), *pods)
+        templates = {(item.kind, item.key): item.spec.template for item in before.stateful_sets}
+        edited = replace(
+            changed(before, {"cordon": "b"}), snapshot=replace(before, original_templates=templates)
+        )
+        with cProfile.Profile() as profile:
+            assert len(with_started_rollouts(before, edited).new_pods) == size
+        return pstats.Stats(profile).total_calls
+
+    assert calls(100) < 4.4 * calls(25)
