@@ -2,9 +2,22 @@
 
 import pytest
 from support.control_plane.client import pod_path, poll_until
-from support.control_plane.objects import node, workload
+from support.control_plane.objects import bare_pod, node, resource, workload
 
 from kubestow.models.kubernetes.workload_kinds import BUILT_IN_KINDS
+
+
+def requests(cluster):
+    """Return each pod's CPU request, in the order of their names."""
+    return [pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in cluster.pods()]
+
+
+def predicted_edit(cluster, kind, cpu):
+    """Set the CPU request of the workload `web`, and return the scenario that what-if predicted for that."""
+    edit = f"{kind}/shop/web:spec.template.spec.containers[0].resources.requests.cpu={cpu}"
+    [scenario] = cluster.ask("what-if", "--set", edit)["scenarios"]
+    cluster.shell(f"kubectl set resources {kind} web -n shop --requests cpu={cpu}")
+    return scenario
 
 
 def test_unready_statefulset_pod_blocks_drain_of_successor(cluster):
@@ -70,10 +83,7 @@ def test_template_edit_has_the_effect_that_the_table_says(cluster, kind):
     elif effect == "new-pods":
         cluster.shell(f"kubectl scale {kind} web -n shop --replicas 2")
         cluster.await_running("web", 2)
-        requests = {
-            pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in cluster.pods("web")
-        }
-        assert requests == {"500m", "1"}
+        assert set(requests(cluster)) == {"500m", "1"}
 
 
 def test_surging_daemon_set_keeps_the_predicted_pods(cluster):
@@ -84,15 +94,10 @@ def test_surging_daemon_set_keeps_the_predicted_pods(cluster):
     unready = {"status": {"conditions": [{"type": "Ready", "status": "False"}]}}
     cluster.api.call("PATCH", f"{pod_path(cluster.pods('web')[0])}/status", unready)
 
-    def requests():
-        return sorted(pod["spec"]["containers"][0]["resources"]["requests"]["cpu"] for pod in cluster.pods())
-
     for cpu in "89":
         before = {f"shop/{pod['metadata']['name']}" for pod in cluster.pods()}
-        edit = f"ds/shop/web:spec.template.spec.containers[0].resources.requests.cpu={cpu}"
-        [scenario] = cluster.ask("what-if", "--set", edit)["scenarios"]
-        cluster.shell(f"kubectl set resources daemonset web -n shop --requests cpu={cpu}")
-        poll_until(lambda cpu=cpu: requests() == ["1", "1", cpu, cpu])
+        scenario = predicted_edit(cluster, "ds", cpu)
+        poll_until(lambda cpu=cpu: sorted(requests(cluster)) == ["1", "1", cpu, cpu])
         after = {f"shop/{pod['metadata']['name']}" for pod in cluster.pods()}
         assert (set(scenario["removed"]), len(scenario["newPods"])) == (before - after, 2)
 
@@ -108,6 +113,63 @@ def test_stuck_deployment_scales_as_predicted(cluster):
     cluster.shell("kubectl scale deployment web -n shop --replicas 7")
     is_bound = [False] * 2 + [True] * 6
     poll_until(lambda: sorted("nodeName" in pod["spec"] for pod in cluster.pods("web")) == is_bound)
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet"])
+def test_rollback_keeps_the_old_pods(cluster, kind):
+    extra = {"podManagementPolicy": "Parallel"} if kind == "StatefulSet" else {}
+    cluster.add(node("n1"), node("n2"), workload("web", 1000, 2, kind, extra))
+    cluster.await_running("web", 2)
+    predicted_edit(cluster, kind, "9")
+    cluster.await_unschedulable("web")
+    old = [pod["metadata"] for pod in cluster.pods() if "nodeName" in pod["spec"]]
+    scenario = predicted_edit(cluster, kind, "1")
+    assert not any(meta["name"] in str([scenario["removed"], scenario["pods"]]) for meta in old)
+    cluster.shell(f"kubectl rollout status {kind} web -n shop")
+    assert {meta["uid"] for meta in old} <= cluster.uids()
+
+
+def test_stateful_set_replaces_a_failed_pod_in_the_revision_of_its_ordinal(cluster):
+    cluster.add(node("n1"))
+    cluster.run(
+        workload("web", 1000, 2, "StatefulSet", {"updateStrategy": {"rollingUpdate": {"partition": 1}}})
+    )
+    predicted_edit(cluster, "sts", "2")
+    poll_until(lambda: requests(cluster) == ["1", "2"])
+    cluster.await_running("web", 2)
+    before = cluster.uids()
+    for pod in cluster.pods():
+        cluster.api.call("PATCH", f"{pod_path(pod)}/status", {"status": {"phase": "Failed"}})
+    poll_until(lambda: len(cluster.uids() - before) == 2)
+    assert requests(cluster) == ["1", "2"]
+
+
+@pytest.mark.parametrize("policy", ["OrderedReady", "Parallel"])
+@pytest.mark.parametrize("obstacle", ["rejected", "terminating"])
+def test_stateful_set_updates_no_pod_until_its_last_ordinal_is_back(cluster, policy, obstacle):
+    cluster.add(node("n1"))
+    cluster.run(workload("web", 1000, 2, "StatefulSet", {"podManagementPolicy": policy}))
+    if obstacle == "rejected":
+        cluster.add(
+            resource("v1", "LimitRange", "cpu", spec={"limits": [{"type": "Pod", "min": {"cpu": "3"}}]})
+        )
+    else:
+        cluster.plane.kubelet.frozen.add("n1")
+    cluster.shell(f"kubectl delete pod web-1 -n shop --wait={obstacle == 'rejected'}")
+    [rollout] = predicted_edit(cluster, "sts", "2")["rollouts"]
+    assert rollout["completes"] == (obstacle == "terminating")
+    cluster.shell("kubectl wait sts web -n shop --for jsonpath={.status.observedGeneration}=2")
+    assert requests(cluster) == ["1"]
+    cluster.shell("kubectl delete limitrange --all -n shop")
+    cluster.plane.kubelet.frozen.clear()
+    poll_until(lambda: requests(cluster) == ["2", "2"])
+
+
+@pytest.mark.parametrize("kind, total", [("ReplicaSet", 2), ("Deployment", 3)])
+def test_replica_set_adopts_a_bare_pod_but_a_deployment_does_not(cluster, kind, total):
+    cluster.add(node("n1"), bare_pod("web", 100), workload("web", 100, 2, kind))
+    cluster.shell(f"kubectl wait {kind} web -n shop --for jsonpath={{.status.readyReplicas}}=2")
+    cluster.await_running("web", total)
 
 
 def test_script_cleans_up_under_a_kuberc(cluster):
