@@ -147,7 +147,8 @@ class Simulation:
             case Delete(kind, key):
                 self._delete(kind, key)
             case Scale(kind, key, replicas):
-                self._controllers.scale(kind, key, replicas)
+                if not self._gangs.scale(kind, key, replicas):
+                    self._controllers.scale(kind, key, replicas)
             case Cordon(node, on):
                 self._drains.cordon(node, on=on)
             case Drain(node):

@@ -15,6 +15,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.lifecycle.gang_marks import has_gang_marks
 from ..models.lifecycle.owners import as_pod_owner, owner_key, with_spec
+from ..models.lifecycle.scaling import surplus_units
 from ..models.snapshot import Snapshot
 from .agenda import EARLY
 from .controllers import Controllers
@@ -57,6 +58,26 @@ class TranslatedGangs:
         self._follow_order(item)
         self._changed(None, item)
 
+    def scale(self, kind: str, key: str, units: int) -> bool:
+        """Set the number of units of an operator's workload; return whether there is such a workload."""
+        world = self._world
+        old = next((item for item in self._custom.values() if (item.kind, item.key) == (kind, key)), None)
+        if (
+            not isinstance(old, CustomWorkload)
+            or not world.owners.kinds.row_of(old).units
+            or old.metadata.controller
+        ):
+            return False
+        new = self._custom[qualified_kind(old), key] = with_spec(old, units=units)
+        surplus, scaled_sets = surplus_units(world.owners, new, world.objects.all(Pod))
+        for item in scaled_sets:
+            world.put(item)
+        self._controllers.operators.unwanted.update(pod.key for pod in surplus)
+        for pod in surplus:
+            self._disruptions.delete(pod)
+        self._translate(with_spec(new, first_new_unit=old.spec.units))
+        return True
+
     def delete(self, kind: str, key: str) -> bool:
         """Delete a custom resource with the pods that it owns; return whether there was one."""
         matches = [name for name, item in self._custom.items() if (item.kind, item.key) == (kind, key)]
@@ -94,8 +115,8 @@ class TranslatedGangs:
         if order and order.pod_changed(old, new):
             self._schedule_translation()
 
-    def _translate(self) -> None:
-        """Translate the objects that have arrived, and store the resulting groups and pods."""
+    def _translate(self, *scaled: CustomWorkload) -> None:
+        """Translate the new and the `scaled` objects, and store the resulting groups and pods."""
         world, scenario = self._world, self._world.scenario
         if scenario.translate is None:
             return
@@ -104,12 +125,15 @@ class TranslatedGangs:
             for name, order in self._orders.items()
             if name not in self._controllers.operators.ended and (workload := order.starting())
         }
+        starting.update(((qualified_kind(item), item.key), item) for item in scaled)
+        self._is_scheduled = True  # the pods that it stores need no further translation
         self._arrived += starting.values()
         snapshot = snapshot_of_store(
             world.objects,
             scenario.snapshot,
             world.now,
-            pods=tuple(filter(_may_be_member, world.objects.all(Pod))),
+            # New pods must also avoid the names of terminating ones.
+            pods=tuple(pod for pod in world.objects.all(Pod) if pod.is_terminating or _may_be_member(pod)),
             custom_resources=tuple((self._custom | starting).values()),
             notes=(),
         )

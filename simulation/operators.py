@@ -34,6 +34,7 @@ class Operators:
         self.ended: set[WorkloadKey] = set()  # workloads that were deleted or have failed
         self.deletions = Deletions(world.owners, self.resources.values(), update_job=world.update_job)
         self.dismissed: set[str] = set()  # pods that their own group deletes, which has no further effects
+        self.unwanted: set[str] = set()  # pods whose unit was removed by scaling
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
         """Handle the change of a pod that has an owner."""
@@ -45,10 +46,11 @@ class Operators:
             # A Job that waits for a pod's end counts the failure only then.
             if vacates_place if isinstance(owner, Job) else is_deletion(old, new):
                 self._delete_others(old, new)
-            if vacates_place and owner is None:
+            if vacates_place and owner is None and old.key not in self.unwanted:
                 self._world.agenda.after(0, self._replace, LATE, old)
             if new is None:
                 self.dismissed.discard(old.key)
+                self.unwanted.discard(old.key)
         self.deletions.pod_changed(old, new)
 
     def _delete_others(self, pod: Pod, terminating: Pod | None) -> None:

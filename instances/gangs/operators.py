@@ -51,7 +51,9 @@ def create_pods(translation: Translation) -> None:
     waiting = [
         item
         for item in workloads
-        if (item.spec.starting or (item.kind, item.key) not in started)
+        if (
+            item.spec.starting or item.spec.first_new_unit is not None or (item.kind, item.key) not in started
+        )
         and _is_waiting(item)
         and not table.row_of(item).manages  # as for a Deployment, those pods need --expand
     ]
@@ -145,14 +147,15 @@ def _report_startup_order(translation: Translation, item: CustomWorkload, pendin
 
 
 def _is_waiting(item: CustomWorkload) -> bool:
-    """Whether a workload is suspended in a Kueue queue, or is a manifest that was never submitted."""
+    """Whether a workload is suspended in a Kueue queue, is scaled up, or was never submitted."""
     if item.spec.dormant:  # it has finished, or runs in another cluster
         return False
     if item.metadata.deletion_timestamp or item.metadata.controller:
         return False
     if item.spec.suspend:
         return bool(annotation_or_label(item, kueue.QUEUE))
-    return not item.metadata.uid  # the API server assigns the uid on submission
+    # The API server assigns the uid on submission.
+    return item.spec.first_new_unit is not None or not item.metadata.uid
 
 
 def _demands(
@@ -178,7 +181,7 @@ def _demands(
         raise translation.error(item, "spec", f"has {total} pods; the limit is {MAX_PODS}")
     inherited = {key: value for key in _INHERITED if (value := annotation_or_label(item, key))}
     kind_has_several_units = bool(kind_spec.units)  # the path of the field with their number
-    for number in range(item.spec.units):
+    for number in range(item.spec.first_new_unit or 0, item.spec.units):
         unit = f"{item.name}-{number}" if kind_has_several_units else item.name
         for pod_set in pod_sets:
             labels = inherited | {kind_spec.name_label: item.name, kind_spec.unit_label: str(number)}

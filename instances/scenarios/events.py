@@ -104,7 +104,7 @@ def _put(section: Section, kinds: KindTable) -> Action:
 
 
 def _scale(section: Section, kinds: KindTable) -> Action:
-    kind, key = _reference(section, "scale", kinds.scalable_kinds())
+    kind, key = _reference(section, "scale", (*kinds.scalable_kinds(), *kinds.kinds_with_units()))
     replicas = section.integer("replicas")
     if replicas > MAX_PODS:
         raise section.error("replicas", f"must be at most {MAX_PODS}, not {replicas}")

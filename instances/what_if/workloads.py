@@ -20,6 +20,7 @@ from ...models.lifecycle.owners import (
     PodOwner,
     as_pod_owner,
     is_active,
+    owner_key,
     with_metadata,
     with_replicas,
     with_spec,
@@ -27,9 +28,10 @@ from ...models.lifecycle.owners import (
 from ...models.lifecycle.pod_factory import with_new_pods
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.revisions import scaled_replica_sets
-from ...models.lifecycle.scaling import surplus_pods
+from ...models.lifecycle.scaling import surplus_pods, surplus_units
 from ...models.validation import title
 from ..expand import Expander
+from ..gangs.translate import retranslated
 from ..size_limits import MAX_PODS
 from .references import find, with_object
 
@@ -37,12 +39,15 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ...models.inputs.changes import ChangedCluster, ScaleWorkload
+    from ...models.kubernetes.custom_workloads import CustomWorkload
 
 
 def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
-    """Set a workload's replicas, or a Job's parallelism."""
+    """Set a workload's replicas, a Job's parallelism, or an operator's number of units."""
     kinds = Owners(changed.snapshot).kinds
-    old = find(changed.snapshot, change.workload, kinds.scalable_kinds())
+    old = find(changed.snapshot, change.workload, (*kinds.scalable_kinds(), *kinds.kinds_with_units()))
+    if kinds.row_of(old).units:
+        return _with_units(changed, old, change.replicas)
     scaled = with_replicas(old, change.replicas)
     if (new := as_pod_owner(scaled, kinds)) is None:
         raise KubestowError(f"{title(old)} has no pod template")
@@ -51,10 +56,32 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     )
 
 
-def resized(changed: ChangedCluster, item: PodOwner, replicas: int) -> ChangedCluster:
-    """Delete and create the pods of a workload whose count has been set to `replicas`."""
+def _check_count(replicas: int) -> None:
     if not 0 <= replicas <= MAX_PODS:
         raise KubestowError(f"cannot scale to {replicas} replicas; the count must be from 0 to {MAX_PODS}")
+
+
+def _with_units(changed: ChangedCluster, old: CustomWorkload, units: int) -> ChangedCluster:
+    """Delete a workload's highest units, or create further ones."""
+    _check_count(units)
+    if old.metadata.controller:
+        raise KubestowError(f"{title(old)} is managed by {' '.join(owner_key(old))}; scale that instead")
+    before, new = changed.snapshot, with_spec(old, units=units, first_new_unit=old.spec.units)
+    surplus, scaled_sets = surplus_units(Owners(before), new, before.pods)
+    after = replace(
+        retranslated(with_object(before, old, new), creating=[new]),
+        custom_resources=with_object(before, old, with_spec(old, units=units)).custom_resources,
+        stateful_sets=tuple({each.key: each for each in (*before.stateful_sets, *scaled_sets)}.values()),
+    )
+    new_pods = (*changed.new_pods, *(pod.key for pod in after.pods[len(before.pods) :]))
+    notes = (*changed.notes, *(note for note in after.notes if note not in before.notes))
+    changed = replace(changed, snapshot=after, new_pods=new_pods, notes=notes)
+    return without_unwanted_pods(changed, [pod.key for pod in surplus], {})
+
+
+def resized(changed: ChangedCluster, item: PodOwner, replicas: int) -> ChangedCluster:
+    """Delete and create the pods of a workload whose count has been set to `replicas`."""
+    _check_count(replicas)
     owners = Owners(changed.snapshot)
     if parent := owners.of(item):
         raise KubestowError(f"{title(item)} is managed by {title(parent)}; scale that instead")

@@ -87,7 +87,7 @@ class CustomWorkloadSpec(CustomPart):
 
     A `dormant` workload has finished, or runs in another cluster. With `restarts_together`, losing one pod
     makes the operator recreate all pods of that unit. In a simulation, `starting` names the pod sets whose
-    wait has just ended.
+    wait has just ended. While it is being scaled up, `first_new_unit` is its earlier number of units.
     """
 
     reduced_pod_sets: tuple[CustomPodSet, ...] = ()
@@ -96,6 +96,7 @@ class CustomWorkloadSpec(CustomPart):
     dormant: Bool = False
     restarts_together: Bool = False
     starting: Texts = ()
+    first_new_unit: Count | None = Field(default=None, exclude=True)
     rollout_limits: RolloutLimits = shared(RolloutLimits())
 
 

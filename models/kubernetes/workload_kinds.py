@@ -357,6 +357,10 @@ class KindTable:
         """Return the kinds whose controllers keep a stated number of pods."""
         return tuple(row.kind for row in self._rows.values() if row.manages and row.pod_sets)
 
+    def kinds_with_units(self) -> tuple[str, ...]:
+        """Return the kinds that scale by whole units, whose numbers their pods show."""
+        return tuple(row.kind for row in self._rows.values() if row.units and row.unit_label)
+
     def controller_row(self, item: KubeObject) -> WorkloadKindSpec:
         """Return the row of an object's controller.
 

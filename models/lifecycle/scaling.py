@@ -12,13 +12,15 @@ from itertools import islice, repeat
 
 from ..kubernetes.annotations import COMPLETION_INDEX
 from ..kubernetes.controllers import DaemonSet, Job, StatefulSet
+from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.features import FeatureGates
+from ..kubernetes.label_selectors import int64
 from ..kubernetes.node import Node
 from ..kubernetes.pod import Pod, PodTemplateSpec
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import target_node
 from .jobs import desired_pods, job_labels, starts_pods, unfinished_indexes
-from .owners import Owners, PodOwner, is_active, with_metadata
+from .owners import Owners, PodOwner, is_active, owner_key, with_metadata, with_replicas
 from .surplus import deletion_rank, ordinal_of, ordinals_of
 
 
@@ -65,6 +67,24 @@ def surplus_pods(item: PodOwner, pods: Sequence[Pod]) -> list[Pod]:
         else item.spec.replicas
     )
     return sorted(active, key=deletion_rank)[: len(active) - size] if len(active) > size else []
+
+
+def surplus_units(
+    owners: Owners, item: CustomWorkload, pods: Iterable[Pod]
+) -> tuple[list[Pod], list[StatefulSet]]:
+    """Return the pods beyond an operator's number of units, and their StatefulSets, scaled down.
+
+    A StatefulSet that the workload itself owns has one pod of each unit; any other belongs to one unit.
+    """
+    surplus, sets = [], {}
+    for pod in pods:
+        row, key, number = owners.kinds.workload_unit_of(pod) or (None, "", "")
+        if key == item.key and row is owners.kinds.row_of(item) and (int64(number) or 0) >= item.spec.units:
+            surplus.append(pod)
+            if isinstance(owner := owners.of(pod), StatefulSet):
+                size = item.spec.units if owner_key(owner) == (item.kind, item.key) else 0
+                sets[owner.key] = with_replicas(owner, size)
+    return surplus, list(sets.values())
 
 
 @dataclass(frozen=True)

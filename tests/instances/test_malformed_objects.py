@@ -190,7 +190,7 @@ def assert_loads_or_fails_cleanly(objects):
 
 def test_unmodified_objects_load():
     snapshot = snapshot_of(OBJECTS, expand=True)
-    assert sorted(pod.name for pod in snapshot.pods) == ["x", *(f"x-{number}" for number in range(6))]
+    assert sorted(pod.name for pod in snapshot.pods) == ["x", *(f"x-{number}" for number in range(7))]
 
 
 @pytest.mark.slow
