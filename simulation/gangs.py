@@ -7,6 +7,8 @@ The *translator*, `Scenario.translate`, takes a snapshot and the objects that ha
 the snapshot with native pod groups for the gangs, and with the pods of the new jobs.
 """
 
+from dataclasses import replace
+
 from ..models.kubernetes.custom import CustomResource
 from ..models.kubernetes.custom_workloads import CustomWorkload
 from ..models.kubernetes.kinds import qualified_kind
@@ -35,6 +37,7 @@ class TranslatedGangs:
         start = world.scenario.snapshot
         self._custom = controllers.operators.resources
         self._groups = _translated_groups(start)
+        self._deleted_groups: dict[str, PodGroup] = {}
         self._initial_notes = set(map(_without_pod_count, start.notes))
         self._arrived: list[KubeObject] = []
         self._is_scheduled = False
@@ -137,7 +140,13 @@ class TranslatedGangs:
             custom_resources=tuple((self._custom | starting).values()),
             notes=(),
         )
-        translated = scenario.translate(snapshot, self._arrived)
+        # A replacement names its predecessor's group. The translator regroups it only if it sees that group.
+        groups = {group.key: group for group in snapshot.pod_groups}
+        for pod in snapshot.pods:
+            named = pod.spec.scheduling_group
+            if named and (deleted := self._deleted_groups.get(f"{pod.namespace}/{named.pod_group_name}")):
+                groups.setdefault(deleted.key, deleted)
+        translated = scenario.translate(replace(snapshot, pod_groups=tuple(groups.values())), self._arrived)
         # Translation may also change nodes, and it creates the claims of new pods.
         for item in (*translated.nodes, *translated.persistent_volume_claims, *translated.resource_claims):
             old = world.objects.get(type(item), item.key)
@@ -150,9 +159,11 @@ class TranslatedGangs:
             if name not in old_groups or old_groups[name].spec != group.spec:
                 world.put(group)
         self._update_pods(translated)
-        for model, key in old_groups:
+        for (model, key), group in old_groups.items():
             if (model, key) not in self._groups:
                 world.change(old=world.objects.get(model, key), new=None)  # deletes it
+                if isinstance(group, PodGroup):
+                    self._deleted_groups[key] = group
         for text in map(_without_pod_count, translated.notes):
             if text not in self._initial_notes:
                 world.record.note(text)

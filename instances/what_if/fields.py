@@ -28,7 +28,7 @@ from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
 from ..size_limits import desired_pods
 from .references import find, with_object
-from .workloads import resized
+from .workloads import resized, with_units
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -67,6 +67,10 @@ def path_of(text: str) -> list[str | int]:
 def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
     """Give one field of an object a value."""
     old = find(changed.snapshot, change.target)
+    if isinstance(old, CustomWorkload) and type(change.value) is int:
+        units = KindTable(changed.snapshot.custom_resources).row_of(old).units
+        if units and change.path == units:
+            return with_units(changed, old, change.value)
     raw = _manifest(changed, old)
     _set_at_path(raw, path_of(change.path), change.value, change.path)
     return _with_manifest(changed, old, raw)

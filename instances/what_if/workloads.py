@@ -47,7 +47,7 @@ def scale(changed: ChangedCluster, change: ScaleWorkload) -> ChangedCluster:
     kinds = Owners(changed.snapshot).kinds
     old = find(changed.snapshot, change.workload, (*kinds.scalable_kinds(), *kinds.kinds_with_units()))
     if kinds.row_of(old).units:
-        return _with_units(changed, old, change.replicas)
+        return with_units(changed, old, change.replicas)
     scaled = with_replicas(old, change.replicas)
     if (new := as_pod_owner(scaled, kinds)) is None:
         raise KubestowError(f"{title(old)} has no pod template")
@@ -61,7 +61,7 @@ def _check_count(replicas: int) -> None:
         raise KubestowError(f"cannot scale to {replicas} replicas; the count must be from 0 to {MAX_PODS}")
 
 
-def _with_units(changed: ChangedCluster, old: CustomWorkload, units: int) -> ChangedCluster:
+def with_units(changed: ChangedCluster, old: CustomWorkload, units: int) -> ChangedCluster:
     """Delete a workload's highest units, or create further ones."""
     _check_count(units)
     if old.metadata.controller:

@@ -288,6 +288,7 @@ WORKLOAD_KINDS: Final = (
         starts_together=True,
         restarts_together=True,
         leader_owns_workers=True,
+        replaces="after-termination",  # through StatefulSets
         restart_policy=f"{_LEADER_WORKER}.restartPolicy",
         restarts_alone=("None", "Default"),
         name_label="leaderworkerset.sigs.k8s.io/name",

@@ -116,7 +116,9 @@ def test_suggest_respects_a_pdb_with_an_empty_selector():
 @each_row
 def test_outage_replaces_the_same_pods(row):
     snapshot = cluster(*NODES, *running(row))
-    expected = expected_replacements(row) if row.replaces == "at-once" else 0
+    expected = expected_replacements(row)
+    if expected and row.replaces != "at-once":  # only the pods that restart with the unreachable one
+        expected -= 1
     assert len(what_if(snapshot, changes.Outage("x", ZONE)).recreated) == expected
     assert len(simulate(snapshot, Zone(ZONE, "x", unreachable=True)).of("PodBound")) == expected
 

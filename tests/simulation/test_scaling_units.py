@@ -62,6 +62,21 @@ def test_commands_keep_the_same_units(name, counts, tmp_path):
     assert sum(bool(item.spec.node_name) for item in simulated) == 2 * min(counts[-1], 3)  # only whole units
 
 
+@pytest.mark.parametrize("name", ["manifest", "new kind"])
+def test_created_units_recover_from_a_drain(name, tmp_path):
+    objects = [*INPUTS[name], node("a"), node("b")]
+    document = {"duration": "600s", "cluster": {"objects": objects}, "events": [{"at": "60s", "drain": "a"}]}
+    pods = Run(scenario(tmp_path, json.dumps(document))).simulation.world.objects.all(Pod)
+    assert [item.spec.node_name for item in pods] == ["b"] * 4
+    if name == "manifest":
+        assert {item.name for item in pods} == {item.name for item in cluster(*objects).pods}
+
+
+def test_setting_the_number_of_units_scales():
+    edit = {"set": "lws/web", "field": "spec.replicas", "value": 3}
+    assert len(changed(cluster(node("a"), *RUNNING), edit).new_pods) == 2
+
+
 def test_what_if_notes_the_pods_that_admission_rejects():
     quota = {
         "apiVersion": "v1",
