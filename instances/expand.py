@@ -135,7 +135,11 @@ class Expander:
         self._replica_sets = owners.dependents(
             item for item in owners.workloads.values() if isinstance(item, ReplicaSet)
         )
-        self.pods = owners.dependents(map(Adopters(owners).adopted, pods))
+        self.pods = owners.dependents(pods)
+        if any(pod.metadata.controller is None for pod in pods):
+            deployments = (item for item in owners.workloads.values() if isinstance(item, Deployment))
+            sets = [each for item in deployments for each in self.replica_sets(item)]
+            self.pods = owners.dependents(map(Adopters(owners, sets).adopted, pods))
 
     def replica_sets(self, item: Deployment) -> list[ReplicaSet]:
         """Return a Deployment's ReplicaSets, including those that only its pods name."""

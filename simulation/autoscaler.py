@@ -29,10 +29,10 @@ from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.requests import pod_requests
-from ..models.lifecycle.daemon_sets import daemons_on
 from ..models.lifecycle.daemons import is_daemon, keeps_node_in_use
 from ..models.lifecycle.node_factory import NodeFactory
 from ..models.lifecycle.owners import with_metadata, with_spec
+from ..models.lifecycle.pod_factory import daemons_on
 from .agenda import EARLY
 from .live_cluster import LiveCluster, LiveState
 from .node_pods import NewNodePodFactory

@@ -14,10 +14,9 @@ from ..models.kubernetes.controllers import DaemonSet, DaemonSetSpec
 from ..models.kubernetes.meta import ObjectMeta
 from ..models.kubernetes.pod import Pod, PodStatus, PodTemplateSpec
 from ..models.kubernetes.requests import in_units, pod_requests
-from ..models.lifecycle.daemon_sets import daemons_on
 from ..models.lifecycle.daemons import is_daemon, is_mirror, pinned_to
 from ..models.lifecycle.owners import owned_by, owner_key, with_spec
-from ..models.lifecycle.pod_factory import PodFactory
+from ..models.lifecycle.pod_factory import PodFactory, daemons_on
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -106,7 +106,7 @@ class OwnedPods:
             for pod in rolled_back_pods(self._world.owners, old.spec.template, new.spec.template, pods):
                 if self.earlier_templates[pod.key] is _UNKNOWN_TEMPLATE:
                     del self.earlier_templates[pod.key]
-        elif resumes_rollout(old, new, pods):
+        elif resumes_rollout(self._world.owners, old, new, pods):
             self.record_outdated(new)
 
     def record_outdated(self, item: RollingWorkload) -> None:

@@ -232,7 +232,7 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
         yield ending
         return
     volumes = local_data(pod)
-    template = factory.owners.template(pod)
+    template = factory.template(pod)
     owner = factory.owners.of(pod)
     # The pod's scheduler and that of its template must both have a profile. The default name in a template
     # is ignored: if the pod has another, it was set at admission, and so will that of the replacement be.

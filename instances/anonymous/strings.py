@@ -33,6 +33,7 @@ from ...models.kubernetes.annotations import (
     MIGRATED_PLUGINS,
     MIRROR,
     NAMESPACE_NODE_SELECTOR,
+    RESTARTED_AT,
     REVISION,
     RUNS_FOR,
     SAFE_LOCAL_VOLUMES,
@@ -382,7 +383,7 @@ class StringRewriter:
             return self._slice_layers(text)
         if key in (BETA_CLASS, GATED_BY) or key in GANG_NAMES:
             return self._pseudonym("name", text)
-        if key == MIRROR:
+        if key in (MIRROR, RESTARTED_AT):
             return self._pseudonym("uid", text)
         if key in (IS_DEFAULT_CLASS, BETA_IS_DEFAULT_CLASS, EXTENDED_RESOURCE_CLAIM):
             return text if text == "true" else ""

@@ -31,7 +31,7 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
     `before` is the unchanged cluster. A rollout starts if a workload's template was edited. If only its
     update strategy or count was edited, there are three cases:
 
-    - The edit releases no pod for updating, and all pods have one revision: nothing happens.
+    - The edit releases no pod for updating, and no rollout is under way: nothing happens.
     - Otherwise, if the new strategy updates a pod that does not match the template, the rollout resumes.
     - If there is no such pod although the edit released some, a note says so.
     """
@@ -53,7 +53,7 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
         if key in after.original_templates:
             kept = rolled_back_pods(owners, original.spec.template, item.spec.template, pods)
             rollouts[key] = frozenset(pod.key for pod in kept)
-        elif resumes_rollout(original, item, pods):
+        elif resumes_rollout(owners, original, item, pods):
             up_to_date = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
             if any(updates_pod(item, pod) and pod.key not in up_to_date for pod in pods):
                 rollouts[key] = frozenset(up_to_date)
@@ -63,7 +63,9 @@ def with_started_rollouts(before: Snapshot, changed: ChangedCluster) -> ChangedC
                     "are read; to play one, set an annotation in the template"
                 )
     notes += (
-        f"{kind} {key}: the template applies to new pods only; existing pods are unchanged"
+        f"{kind} {key}: the template applies only once the rollout is resumed"
+        if (kind, key) in owners.workloads and owners.revision_label(owners.workloads[kind, key])
+        else f"{kind} {key}: the template applies to new pods only; existing pods are unchanged"
         for kind, key in after.original_templates
         if (kind, key) not in rollouts
     )

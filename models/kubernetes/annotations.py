@@ -12,6 +12,8 @@ BETA_IS_DEFAULT_CLASS: Final = "storageclass.beta.kubernetes.io/is-default-class
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"
 EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
 REVISION: Final = "deployment.kubernetes.io/revision"
+RESTARTED_AT: Final = "kubectl.kubernetes.io/restartedAt"
+"""Set in a pod template by `kubectl rollout restart`."""
 COMPLETION_INDEX: Final = "batch.kubernetes.io/job-completion-index"
 MIRROR: Final = "kubernetes.io/config.mirror"
 """Marks the mirror of a kubelet's static pod; the value is a hash of that pod."""
@@ -94,6 +96,7 @@ READ_ANNOTATIONS: Final = frozenset(
         *EXCLUSIVE_LEVELS,
         jobset.NODE_SELECTOR,
         REVISION,
+        RESTARTED_AT,
         COMPLETION_INDEX,
         INDEX_FAILURES,
         DELETION_COST,

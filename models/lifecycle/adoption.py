@@ -5,7 +5,7 @@ A Job selects its own uid, and a Deployment adopts only through its ReplicaSets,
 Source: kubernetes pkg/controller/controller_ref_manager.go.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import cached_property
 
 from ..kubernetes.controllers import Deployment, Job, StatefulSet
@@ -17,14 +17,14 @@ from .surplus import ordinal_of
 
 
 class Adopters:
-    """Matches bare pods with the workloads of `owners`."""
+    """Matches bare pods with the workloads of `owners`, and with `others` that the input only implies."""
 
-    def __init__(self, owners: Owners) -> None:
-        self._owners = owners
+    def __init__(self, owners: Owners, others: Sequence[PodOwner] = ()) -> None:
+        self._owners, self._others = owners, others
 
     @cached_property
     def _index(self) -> SelectorIndex[PodOwner]:
-        workloads = self._owners.workloads.values()
+        workloads = (*self._owners.workloads.values(), *self._others)
         return SelectorIndex(
             ((item.namespace,), selector, item) for item in workloads if (selector := self.selector(item))
         )

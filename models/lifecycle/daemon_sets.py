@@ -3,7 +3,6 @@
 Source: kubernetes pkg/controller/daemon/daemon_controller.go, util/daemonset_util.go.
 """
 
-from collections.abc import Iterable
 from typing import Final, NamedTuple
 
 from ..kubernetes.controllers import DaemonSet
@@ -12,7 +11,6 @@ from ..kubernetes.node import Node
 from ..kubernetes.pod import Pod, PodSpec, Toleration, TolerationEffect
 from ..node_matching import first_untolerated, selects
 from .daemons import pinned_to
-from .pod_factory import from_template
 
 
 def _tolerate(condition: str, effect: TolerationEffect) -> Toleration:
@@ -35,27 +33,6 @@ class Eligibility(NamedTuple):
 
     should_schedule: bool
     should_keep: bool
-
-
-def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> list[Pod]:
-    """Return the pods that DaemonSets create for a new node, before admission and scheduling.
-
-    Parameters
-    ----------
-    node : Node
-        A node without pods.
-    sets : iterable of DaemonSet
-    gates : FeatureGates
-    """
-    return [
-        from_template(
-            item,
-            item.spec.template.model_copy(update={"spec": daemon_spec(item, node.name)}),
-            f"{item.name}-{node.name}",
-        )
-        for item in sets
-        if eligibility(item, node, gates).should_schedule
-    ]
 
 
 def daemon_spec(item: DaemonSet, node: str) -> PodSpec:

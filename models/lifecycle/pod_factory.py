@@ -19,9 +19,12 @@ from typing import Any, Final
 from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
 from ..kubernetes.annotations import VPA_UPDATES
+from ..kubernetes.controllers import DaemonSet, Deployment
 from ..kubernetes.defaulting import default_pod
+from ..kubernetes.features import FeatureGates
 from ..kubernetes.gpu_sharing import SHARE_CLAIM
 from ..kubernetes.meta import Condition, KubeObject
+from ..kubernetes.node import Node
 from ..kubernetes.pod import (
     Pod,
     PodSpec,
@@ -33,12 +36,14 @@ from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
 from .admission_plugins import AdmissionPlugins
+from .daemon_sets import daemon_spec, eligibility
 from .daemons import is_daemon, pinned_to, target_node
 from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
 from .new_claims import with_resource_claims, with_volume_claims
 from .owners import Owners, owned_by, owner_key, renamed_pod, with_spec, with_status
 from .quotas import Quotas
+from .revisions import outdated_replica_sets
 
 _PENDING: Final = PodStatus(phase="Pending")
 _PRIORITY_FIELDS: Final = (
@@ -66,6 +71,27 @@ def from_template(
     return renamed_pod(
         default_pod(Pod(metadata=meta.model_copy(update=update), spec=template.spec, status=_PENDING)), name
     )
+
+
+def daemons_on(node: Node, sets: Iterable[DaemonSet], gates: FeatureGates) -> list[Pod]:
+    """Return the pods that DaemonSets create for a new node, before admission and scheduling.
+
+    Parameters
+    ----------
+    node : Node
+        A node without pods.
+    sets : iterable of DaemonSet
+    gates : FeatureGates
+    """
+    return [
+        from_template(
+            item,
+            item.spec.template.model_copy(update={"spec": daemon_spec(item, node.name)}),
+            f"{item.name}-{node.name}",
+        )
+        for item in sets
+        if eligibility(item, node, gates).should_schedule
+    ]
 
 
 def after_failed_attempt(pod: Pod, since: datetime = datetime(1900, 1, 1, tzinfo=UTC)) -> Pod:
@@ -120,6 +146,24 @@ class PodFactory:
         newest.pop(("", ""), None)  # the `owner_key` of a workload without a controller
         return newest
 
+    @cached_property
+    def _replica_set_templates(self) -> dict[tuple[str, str], PodTemplateSpec | None]:
+        """The templates of ReplicaSets, as their Deployments show them; None for an earlier revision."""
+        templates: dict[tuple[str, str], PodTemplateSpec | None] = {}
+        for key, pods in self.owners.dependents(self._snapshot.pods).items():
+            if isinstance(item := self.owners.workloads[key], Deployment):
+                template = self._snapshot.original_templates.get(key, item.spec.template)
+                outdated = outdated_replica_sets(self.owners, with_spec(item, template=template), pods)
+                templates |= dict.fromkeys(map(owner_key, pods), template) | dict.fromkeys(outdated)
+        return templates
+
+    def template(self, pod: Pod) -> PodTemplateSpec | None:
+        """Return the template of a pod's replacement, if known. A missing ReplicaSet keeps its own."""
+        template, key = self.owners.template(pod), owner_key(pod)
+        if template and key[0] == "ReplicaSet" and key not in self.owners.workloads:
+            return self._replica_set_templates.get(key, template)
+        return template
+
     def with_admission_changes(self, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Apply the admission plugins, and the webhook changes seen on a running sibling."""
         pod = with_default_resources(pod, self._ranges[pod.namespace])
@@ -163,12 +207,16 @@ class PodFactory:
         """
         return admit(self.with_admission_changes(pod), self._priorities, source)
 
-    def replacement(self, old: Pod) -> Pod:
-        """Return the pod that replaces `old`, under the same name and without its generated claims."""
+    def replacement(self, old: Pod, template: PodTemplateSpec | None = None) -> Pod:
+        """Return the pod that replaces `old`, under the same name and without its generated claims.
+
+        It comes from `template`, by default that of its controller.
+        """
         pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
-        template = self.owners.template(old)
+        template = template or self.template(old)
         if template is None or (is_daemon(old) and owner_key(old) not in self._snapshot.original_templates):
-            return self.with_admission_changes(pod)
+            # A Deployment's other pods may be of another revision.
+            return self.with_admission_changes(pod, old if owner_key(old)[0] == "ReplicaSet" else None)
         key = _replacement_key(old, template)
         if key not in self._replacements:
             self._replacements[key] = old, self._from_current_template(old, template)

@@ -85,7 +85,7 @@ def not_replaced(
             reasons[pod.key] = "its work-queue Job starts no more pods"
         elif pod.key in predecessors and predecessors[pod.key] not in deleted:
             reasons[pod.key] = f"its StatefulSet waits until {predecessors[pod.key]} is ready"
-        elif (template := factory.owners.template(pod)) and template.spec.node_name in lost_nodes:
+        elif (template := factory.template(pod)) and template.spec.node_name in lost_nodes:
             reasons[pod.key] = "its template names the lost node"
         elif factory.rejects_replacement(pod):
             reasons[pod.key] = "a LimitRange or ResourceQuota rejects the new pod"

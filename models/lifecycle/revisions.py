@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Final
 
-from ..kubernetes.annotations import REVISION, VPA_UPDATES
+from ..kubernetes.annotations import RESTARTED_AT, REVISION, VPA_UPDATES
 from ..kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ..kubernetes.label_selectors import int64
 from .daemons import is_daemon
@@ -46,10 +46,8 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
         return revision_number(owner), is_updatable, bool(revision_of(pod)[1]), seconds, ordinal_of(pod)
 
     def matches(pod: Pod) -> bool:
-        owner = owners.of(pod)
-        if isinstance(owner, ReplicaSet):
-            label = owners.kinds.controller_row(owner).revision_label
-            return equal_templates(owner.spec.template, template, label)
+        if isinstance(owners.of(pod), ReplicaSet):
+            return not _records_other_template(owners, pod, template)
         return _could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
@@ -58,8 +56,31 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
     return [pod for pod in matching if revision_of(pod) in ((owner, newest), (owner, ""))]
 
 
+def _records_other_template(owners: Owners, pod: Pod, template: PodTemplateSpec) -> bool:
+    """Whether a pod differs from a template in a way that no webhook explains."""
+    if isinstance(owner := owners.of(pod), ReplicaSet):
+        label = owners.kinds.controller_row(owner).revision_label
+        return not equal_templates(owner.spec.template, template, label)
+    return _restart_annotation(pod) != _restart_annotation(template)
+
+
+def _restart_annotation(item: Pod | PodTemplateSpec) -> str | None:
+    return item.metadata.annotations.get(RESTARTED_AT)
+
+
+def outdated_replica_sets(owners: Owners, item: Deployment, pods: Sequence[Pod]) -> set[tuple[str, str]]:
+    """Return the kind and key of each ReplicaSet of a Deployment's `pods` that has an earlier template."""
+    current = set(map(owner_key, up_to_date_pods(owners, item.spec.template, pods)))
+    if current or item.spec.paused:
+        return set(map(owner_key, pods)) - current
+    # Some pods should have its template. If none seem to, a webhook may have changed them.
+    return {owner_key(pod) for pod in pods if _records_other_template(owners, pod, item.spec.template)}
+
+
 def shows_rollout(owners: Owners, item: RollingWorkload, pods: Sequence[Pod]) -> bool:
-    """Whether a workload's pods have several revision hashes, one of which matches its template."""
+    """Whether a workload's pods await a restart, or have several hashes, one of them its template's."""
+    if any(_records_other_template(owners, pod, item.spec.template) for pod in pods):
+        return True
     hashed = [pod for pod in pods if revision_of(pod)[1]]
     return len(set(map(revision_of, hashed))) > 1 and bool(
         up_to_date_pods(owners, item.spec.template, hashed)
@@ -72,11 +93,11 @@ def missing_replica_sets(owners: Owners, item: Deployment, pods: Iterable[Pod]) 
     unlisted = [pod for pod in pods if owner_key(pod) not in owners.workloads]
     unlisted.sort(key=creation_time, reverse=True)
     current = up_to_date_pods(owners, item.spec.template, pods) if unlisted else []
+    outdated = outdated_replica_sets(owners, item, pods) if unlisted else set()
     sizes, label = Counter(map(owner_key, unlisted)), owners.revision_label(item)
     for key, pod in {owner_key(pod): pod for pod in (*current, *unlisted)}.items():
         if key in sizes:
-            # Unless it is paused, some pods have its template. If none seem to, a webhook has changed them.
-            template = _template_like(pod, item) if current or item.spec.paused else item.spec.template
+            template = _template_like(pod, item) if key in outdated else item.spec.template
             revision = key[1].removeprefix(f"{item.key}-")
             yield new_replica_set(with_spec(item, template=template), label, revision, sizes[key])
 
@@ -131,16 +152,23 @@ def _template_like(sibling: Pod | None, item: RollingWorkload) -> PodTemplateSpe
     if sibling is None or _could_come_from(sibling, template):
         return template
     spec = with_spec(sibling, node_name=None, volumes=template.spec.volumes).spec  # its claims are its own
-    return with_metadata(template.model_copy(update={"spec": spec}), labels=sibling.metadata.labels)
+    annotations = {key: text for key, text in template.metadata.annotations.items() if key != RESTARTED_AT}
+    if restarted_at := _restart_annotation(sibling):
+        annotations[RESTARTED_AT] = restarted_at
+    template = template.model_copy(update={"spec": spec})
+    return with_metadata(template, labels=sibling.metadata.labels, annotations=annotations)
 
 
-def resumes_rollout(before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]) -> bool:
+def resumes_rollout(
+    owners: Owners, before: RollingWorkload, after: RollingWorkload, pods: Sequence[Pod]
+) -> bool:
     """Whether an edit releases pods that the update strategy held back, or comes during a rollout."""
     hashes = {revision_of(pod)[1] for pod in pods} - {""}  # the pods that kubestow creates have none
     replica_sets = {key for kind, key in map(owner_key, pods) if kind == "ReplicaSet"}
     return before.spec != after.spec and (
         any(updates_pod(after, pod) and not updates_pod(before, pod) for pod in pods)
         or len(hashes or replica_sets) > 1
+        or any(_records_other_template(owners, pod, after.spec.template) for pod in pods)
     )
 
 
@@ -180,6 +208,7 @@ def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
             item.name in containers and _same_container(containers[item.name], item, resized=resized)
             for item in (*expected.containers, *expected.init_containers)
         )
+        and _restart_annotation(pod) == _restart_annotation(template)
         and template.metadata.labels.items() <= pod.metadata.labels.items()
         and expected.node_selector.items() <= spec.node_selector.items()
         and {item.key for item in expected.tolerations} <= {item.key for item in spec.tolerations}

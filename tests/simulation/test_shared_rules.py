@@ -14,6 +14,7 @@ from kubestow.models.inputs.scenario import SECOND, Drain, Put, Scale, Scenario,
 from kubestow.models.kubernetes.annotations import REVISION
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.owners import workloads_in
+from kubestow.models.lifecycle.pod_factory import PodFactory
 
 NODES = [node("a", "x", "20"), node("b", "y", "20")]
 
@@ -73,6 +74,48 @@ def test_scaling_down_deletes_adopted_pods(kind, left):
         final_pods(snapshot, Scale(kind, "shop/web", 0)),
     ):
         assert [item.name for item in pods] == left
+
+
+def revision(name, **fields):
+    """Return a running pod of a ReplicaSet of the Deployment `web`."""
+    return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
+
+
+def restarted(item):
+    return with_metadata(item, "annotations", {"kubectl.kubernetes.io/restartedAt": "2026-01-01T00:00:00Z"})
+
+
+@pytest.mark.parametrize("state", ["rolling", "paused", "edited"])
+def test_missing_replica_set_recreates_its_own_pods(state):
+    item = workload("Deployment", "web", "1" if state == "edited" else "9", paused=state != "rolling")
+    new = [revision("new", cpu="9", nodeSelector={ZONE: "x"})] if state == "rolling" else []
+    snapshot = cluster(*NODES, item, revision("old"), *new)
+    if state == "edited":
+        edit = {"spec": workload("Deployment", "web", "9")["spec"]}
+        snapshot = changed(snapshot, {"patch": "deploy/web", "with": edit}).snapshot
+    for old in snapshot.pods:
+        spec = PodFactory(snapshot).replacement(old).spec
+        assert (spec.containers, spec.node_selector) == (old.spec.containers, old.spec.node_selector)
+
+
+def test_missing_replica_set_adopts_a_pod_with_its_hash():
+    bare = pod("bare", "a", labels={"pod-template-hash": "old"})
+    objects = [*NODES, workload("Deployment", "web", replicas=3), revision("old"), bare]
+    assert len(cluster(*objects, expand=True).pods) == len(final_pods(cluster(*objects))) == 3
+
+
+@pytest.mark.parametrize("state", ["started", "undone", "StatefulSet"])
+def test_commands_follow_a_restart(state):
+    item = workload(state if state == "StatefulSet" else "Deployment", "web", replicas=2)
+    pods = [pod("web-0", "a", "StatefulSet/web") if state == "StatefulSet" else revision("old")]
+    if state == "undone":
+        pods.insert(0, restarted(revision("new", created="2026-01-01T00:00:00Z")))
+    else:
+        item["spec"]["template"] = restarted(item["spec"]["template"])
+    snapshot = cluster(*NODES, item, *pods)
+    [up_to_date] = changed(snapshot, {"scale": f"{item['kind']}/web", "replicas": 3}).rollouts.values()
+    assert [each.key in up_to_date for each in snapshot.pods] == [False, True][: len(pods)]
+    assert [bool(each.metadata.annotations) for each in final_pods(snapshot)] == [state != "undone"] * 2
 
 
 def test_pod_on_an_unreachable_node_closes_its_pdb_until_the_node_is_back():

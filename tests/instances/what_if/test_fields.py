@@ -136,7 +136,7 @@ def test_other_fields_are_unchanged():
                 "patch": "deploy/web",
                 "with": {"spec": {"paused": True, "template": {"spec": {"priority": 2}}}},
             },
-            "Deployment shop/web: the template applies to new pods only; existing pods are unchanged",
+            "Deployment shop/web: the template applies only once the rollout is resumed",
         ),
     ],
 )
