@@ -22,7 +22,14 @@ from ....models.kubernetes.annotations import NEEDS_ADMISSION
 from ....models.kubernetes.controllers import Deployment, Job
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from .change_sets import difference
-from .templates import Owner, custom_owner_of, owner_of, patch_for_template, without_derived_terms
+from .templates import (
+    Owner,
+    after_resuming,
+    custom_owner_of,
+    owner_of,
+    patch_for_template,
+    without_derived_terms,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -227,6 +234,10 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
     The API server derives selector terms from `matchLabelKeys` and rejects a new pod that already has them,
     so they are removed from everything that creates a pod (`without_derived_terms`).
     """
+    stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
+    resumed = after_resuming(snapshot, pod)
+    if resumed and spec_patch == difference(stored_spec, resumed.spec.to_manifest()):
+        spec_patch = {}  # the paused template has the change already
     # Containers are changed by `kubectl set resources`, and all other fields by `patch`.
     patch = without_derived_terms(
         {name: value for name, value in spec_patch.items() if name not in _CONTAINERS}
@@ -241,7 +252,6 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         f"-c {_name(container)} --requests=" + quote(",".join(map("=".join, amounts.items())))
         for container, amounts in _changed_requests(pod, spec_patch)
     ]
-    stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
     controller = pod.metadata.controller  # a reference, whose object need not be in the input
     custom = custom_owner_of(snapshot, pod)
     owner = custom or owner_of(snapshot, pod)  # the topmost workload that is in the input

@@ -47,7 +47,7 @@ from .requests import request_steps
 from .search import StepSetSearch, SuggestResults
 from .step import Menu, Step, StepInputs
 from .trial import TrialRunner
-from .workload_steps import rollout_steps
+from .workload_steps import resume_steps, rollout_steps
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
@@ -348,4 +348,5 @@ def menu_of(inputs: StepInputs) -> Menu:
         further = quota_steps(replace(inputs, snapshot=snapshot, subject=subject))
         quotas += [step for step in further if step.series not in known]
     others = (steps(inputs) for steps in (request_steps, group_steps, priority_steps, cluster_steps))
-    return Menu((*own_steps, *priced(*others, quotas, move_steps(inputs), rollout_steps(inputs))))
+    rollouts = chain(rollout_steps(inputs), resume_steps(inputs))
+    return Menu((*own_steps, *priced(*others, quotas, move_steps(inputs), rollouts)))

@@ -20,9 +20,10 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.index.shortfalls import format_rounded_amount
 from ....framework.state.state import State
 from ....models.inputs import step_costs
+from ....models.kubernetes.requests import pod_requests
 from ..edits import CONTAINERS, Edit, at, in_turn, on_pods
 from .step import RequestRange, Step
-from .templates import injected_containers
+from .templates import after_resuming, injected_containers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -64,12 +65,16 @@ def request_steps(inputs: StepInputs) -> Iterator[Step]:
 def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     # A request may fall to this fraction of its value. Its fixed part (see `_amounts`) is not lowered.
     min_share = inputs.costs.request
+    resumed = after_resuming(inputs.snapshot, info.pod)
     for resource, measure in _MEASURES.items():
         unit = measure.unit
         requested, fixed_part = _amounts(inputs, info, resource)
         min_amount = fixed_part + (requested - fixed_part) * min_share
         min_units = math.ceil(min_amount / unit)
         max_units = math.ceil(requested / unit) - 1  # the largest multiple below the current request
+        if resumed:  # the step edits a newer template, whose request it must not raise
+            newer = Fraction(pod_requests(resumed).get(resource, 0), measure.scale)
+            max_units = min(max_units, math.ceil(newer / unit) - 1)
         request = RequestRange(
             pod=info.index, resource=resource, unit=unit, min_units=min_units, max_units=max_units
         )

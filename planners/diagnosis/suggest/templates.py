@@ -8,7 +8,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ....models.kubernetes.controllers import Deployment
 from ....models.lifecycle.owners import Owners, is_built_in
+from ....models.lifecycle.pod_factory import PodFactory
+from ....models.lifecycle.revisions import up_to_date_pods
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -42,6 +45,17 @@ def custom_owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
     if row.template_edit == "rejected" or paths.each or not re.fullmatch(r"[\w.]+", paths.template):
         return None
     return Owner(top, top.spec.template.spec, tuple(paths.template.split(".")))
+
+
+def after_resuming(snapshot: Snapshot, pod: Pod) -> Pod | None:
+    """Return a pod with the spec that resuming its paused Deployment gives it; None if it would stay."""
+    owners = Owners(snapshot)
+    item = owners.top(pod)
+    if not (isinstance(item, Deployment) and is_built_in(item) and item.spec.paused):
+        return None
+    if up_to_date_pods(owners, item.spec.template, [pod]):
+        return None
+    return pod.model_copy(update={"spec": PodFactory(snapshot).replacement(pod, item.spec.template).spec})
 
 
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:

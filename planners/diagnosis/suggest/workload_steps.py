@@ -16,6 +16,7 @@ from ....models.lifecycle.revisions import up_to_date_pods
 from ....models.lifecycle.rollouts import has_automatic_updates, rollout_limits
 from ..edits import on_pods
 from .step import Step
+from .templates import after_resuming
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
@@ -52,6 +53,20 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
             series=step_costs.ROLLOUT,
             level=level,
             change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),
+            via_controller=True,
+        )
+
+
+def resume_steps(inputs: StepInputs) -> Iterator[Step]:
+    """If the subject is an outdated pod of a paused Deployment, yield the step that resumes the rollout."""
+    subject = inputs.subject
+    if len(subject.infos) == 1 and (new := after_resuming(inputs.snapshot, subject.infos[0].pod)):
+        yield Step(
+            kind=step_costs.ROLLOUT,
+            object=Owners(inputs.snapshot).workload_name(new),
+            text="resume the paused rollout",
+            series=step_costs.ROLLOUT,
+            lift=on_pods(subject.keys, lambda _: new),
             via_controller=True,
         )
 

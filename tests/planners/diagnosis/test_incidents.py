@@ -177,6 +177,16 @@ def stuck_rollout():
     return [node("n1"), workload("web", 4000), *pods]
 
 
+@pytest.mark.parametrize("cpu, edits", [(100, 0), (4500, 1)])
+def test_paused_template_is_edited_only_if_it_does_not_fit(cpu, edits):
+    item, pod = workload("web", cpu), bare_pod("web-old", 5000)
+    item["spec"]["paused"] = True
+    pod["metadata"] = stuck_rollout()[2]["metadata"]
+    [found] = suggestions([node("n1"), item, pod], "web-old")
+    verbs = [line.split()[1] for line in found.kubectl if not line.startswith("#")]
+    assert verbs == [*["set"] * edits, "rollout"]
+
+
 def test_surge_pod_gets_max_unavailable():
     [command] = suggestions(stuck_rollout(), "deploy/web")[0].kubectl
     assert command.endswith("""'{"spec":{"strategy":{"rollingUpdate":{"maxUnavailable":1}}}}'""")
