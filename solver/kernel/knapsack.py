@@ -8,18 +8,18 @@ is that of the empty node, on which every victim is evicted, minus the pattern's
 dimension, in which each item has a `SIZE`, and bounds the profit. `knapsack_search` branches. If the
 search stops at its `work` limit, a bound takes the place of the optimum, so the result is valid either way.
 
-`price_pods` prices the simpler linear form, whose columns place single pods. `master_state` describes the
+`_price_pod` prices the simpler linear form, whose columns place single pods. `master_state` describes the
 arrays `m`, and defines *block* and *node rule*.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-from .knapsack_bounds import linear_bound, solve_lp
+from .knapsack_bounds import linear_bound, solve_lp, sort_by_efficiency
 from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
 from .knapsack_search import ROUNDING, branch_and_bound
-from .master import enter_column, random_below, update_block_cost, variable_price
+from .master import enter_column, random_below, update_block_cost, variable_price, wrap
 from .master_state import (
     BEST_LENGTH,
     NEW_COLUMNS,
@@ -33,16 +33,14 @@ from .master_state import (
 from .node_rules import add_fixed_to_rules, max_copies
 from .search_state import NONE
 
-if TYPE_CHECKING:
-    from .tables import IntVector
-
-
 # The work of computing one variable's reduced cost.
 _WORK_PER_PRICE: Final = 5
 # The work of a first search, whose pattern rules out many items.
 _FIRST_SEARCH_WORK: Final = 500
-# A variable's gain is multiplied by a random factor up to this, so that node types draw different ones.
-_SCORE_NOISE: Final = 64
+# A search without a bound starts with about this many pending pods.
+_MAX_SORTED: Final = 400
+# After the first search it keeps about this many or, at random, twice or four times as many.
+_SAMPLE_SIZE: Final = 32
 
 
 def _append_entry(m: MasterArrays, end: int, variable: int, n_pods: int) -> int:
@@ -85,21 +83,15 @@ def _add_best_pattern(m: MasterArrays, node_type: int) -> None:
     _finish_column(m, node_type, node_type, end)  # each node type is a block
 
 
-def _list_candidates(m: MasterArrays, n_items: int, best_profit: float) -> tuple[int, float, float]:
-    """Put the items that may be in a pattern with more than `best_profit` first in `order`.
-
-    Return their number, the linear bound on the profit, and the surrogate capacity.
-    """
-    bound, capacity, critical_efficiency = linear_bound(m, n_items)
+def _keep_candidates(m: MasterArrays, count: int, margin: float) -> int:
+    """Keep in `order` the items that lower the linear bound by less than `margin`; return their number."""
     n_candidates = 0
-    for k in range(n_items):
+    for k in range(count):
         item = m.order[k]
-        # Forcing an inefficient item into the pattern lowers the bound by its reduced profit.
-        reduced_profit = m.item_values[item, PROFIT] - critical_efficiency * m.item_values[item, SIZE]
-        if bound + min(reduced_profit, 0.0) > best_profit:
+        if max(m.item_values[item, SIZE] - m.item_values[item, PROFIT], 0.0) < margin:
             m.order[n_candidates] = item
             n_candidates += 1
-    return n_candidates, bound, capacity
+    return n_candidates
 
 
 def _solve_knapsack(
@@ -111,19 +103,22 @@ def _solve_knapsack(
     """
     round_capacity(m, node_type, n_items)
     solve_lp(m, n_items)
-    n_candidates, bound, capacity = _list_candidates(m, n_items, profit_to_beat)
+    bound, capacity = linear_bound(m, n_items)
+    n_candidates = _keep_candidates(m, n_items, bound - profit_to_beat)
+    if not needs_bound and n_candidates > _MAX_SORTED:
+        n_candidates = sample_items(m, n_candidates, _MAX_SORTED)
+    sort_by_efficiency(m, n_candidates)
     skip_dominated = False
     profit, _, search_bound = branch_and_bound(
         m, node_type, n_candidates, capacity, profit_to_beat, min(work, _FIRST_SEARCH_WORK), skip_dominated
     )
     if search_bound <= profit:
         return profit, 0.0
-    if profit > profit_to_beat:
-        n_candidates, _, _ = _list_candidates(m, n_items, profit)
+    n_candidates = _keep_candidates(m, n_candidates, bound - profit)
     mark_constrained(m, node_type, n_candidates)
     n_candidates = drop_dominated(m, n_candidates, work)
     if not needs_bound:
-        n_candidates = sample_items(m, n_candidates)
+        n_candidates = sample_items(m, n_candidates, _SAMPLE_SIZE << random_below(m, 3))
     skip_dominated = True
     profit, unrestricted_profit, search_bound = branch_and_bound(
         m, node_type, n_candidates, capacity, profit, work, skip_dominated
@@ -132,8 +127,10 @@ def _solve_knapsack(
         # The most profitable pattern evicts a victim, but has no pod that may preempt it. Its profit still
         # bounds all others. The best valid pattern may have been skipped as dominated, so search again
         # without skipping.
+        linear_bound(m, n_items)  # lists all items again
+        n_candidates = _keep_candidates(m, n_items, bound - profit)
+        sort_by_efficiency(m, n_candidates)
         bound = unrestricted_profit
-        n_candidates, _, _ = _list_candidates(m, n_items, profit)
         skip_dominated = False
         profit, _, search_bound = branch_and_bound(
             m, node_type, n_candidates, capacity, profit, work, skip_dominated
@@ -142,7 +139,7 @@ def _solve_knapsack(
     return profit, gap if gap > m.tolerance else 0.0
 
 
-def _price(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:
+def _price_node(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:
     """Add a node type's best pattern if it beats `block_cost`, and update `block_cost` and `block_gap`."""
     add_fixed_to_rules(m, node_type, 1)
     n_items, empty_cost = collect_items(m, node_type)
@@ -158,72 +155,44 @@ def _price(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> Non
     m.block_cost[node_type] = empty_cost - (profit + gap) * (1 + 2 * ROUNDING) - m.tolerance
 
 
-def price_node(m: MasterArrays, node_type: int, work: int) -> None:
-    """Add a node type's best pattern if it beats `block_cost`, and replace that cost by a lower bound."""
-    needs_bound = True
-    _price(m, node_type, work, needs_bound)
-
-
-def improve_node(m: MasterArrays, node_type: int, work: int) -> None:
-    """Find a good pattern among a sample of the pods, and give it some weight at once.
-
-    The next node type then sees other prices. The new `block_cost` is no valid bound.
-    """
-    column, needs_bound = m.scalars[NEW_COLUMNS], False
-    update_block_cost(m, node_type)
-    _price(m, node_type, work, needs_bound)
-    if m.scalars[NEW_COLUMNS] > column:
-        enter_column(m, column)
-
-
-def _add_pod_column(m: MasterArrays, variable: int, node_type: int) -> None:
-    """Add a column that puts one pod on a node type. Its block is the pod's variable."""
-    end = _append_entry(m, m.new_start[m.scalars[NEW_COLUMNS]], variable, 1)
-    _finish_column(m, variable, node_type, end)
-
-
-def _price_pods_on(m: MasterArrays, node_type: int) -> int:
-    """Lower each pending variable's `block_cost` to its cost on a node type.
-
-    Return one variable that costs less there than its `previous_cost`, drawn with a bias towards large gains;
-    or `NONE`.
-    """
-    drawn, best_score = NONE, 0.0
-    add_fixed_to_rules(m, node_type, 1)
-    for variable in range(m.n_pending):
-        passes_static_filters = m.allowed[m.region[variable], node_type]
-        if m.upper[variable] == 0 or not passes_static_filters:
+def _price_pod(m: MasterArrays, variable: int, n_samples: int) -> None:
+    """Add a pending variable's column on the cheapest of some node types, if it lowers `block_cost`."""
+    n_types, best = len(m.capacity), NONE
+    start = random_below(m, n_types)  # ties then go to different nodes
+    for k in range(n_types):
+        node_type = wrap(start + k, n_types)
+        if not m.allowed[m.region[variable], node_type]:
             continue
         m.scalars[WORK] += _WORK_PER_PRICE
         cost = variable_price(m, variable, node_type)
-        gain = m.previous_cost[variable] - cost
-        if gain > 0 and max_copies(m, variable, node_type) > 0:
-            if cost < m.block_cost[variable]:
-                m.block_cost[variable] = cost
-                m.best_node_type[variable] = node_type
-            score = (gain - m.tolerance) * (1 + random_below(m, _SCORE_NOISE))
-            if score > best_score:
-                drawn, best_score = variable, score
-    add_fixed_to_rules(m, node_type, -1)
-    return drawn
+        if cost < m.block_cost[variable]:
+            add_fixed_to_rules(m, node_type, 1)
+            if max_copies(m, variable, node_type) > 0:
+                m.block_cost[variable], best = cost, node_type
+            add_fixed_to_rules(m, node_type, -1)
+        n_samples -= 1
+        if n_samples == 0:
+            break
+    if best != NONE:
+        _finish_column(m, variable, best, _append_entry(m, m.new_start[m.scalars[NEW_COLUMNS]], variable, 1))
 
 
-def price_pods(m: MasterArrays, node_types: IntVector) -> None:
-    """Price each pending variable by itself, and lower `block_cost` to its cost on the cheapest node type.
+def price_block(m: MasterArrays, block: int, work: int, needs_bound: bool) -> None:
+    """Add a block's best column if it beats `block_cost`.
 
-    A variable *gains* on a node type if it costs less there than in its known columns. One that gains gets a
-    column on its cheapest node type. All variables tend to choose the same few nodes, so each node type also
-    gets a column of one variable that gains on it.
+    With `needs_bound`, that cost becomes a lower bound. Otherwise only a sample is searched. `work` is a
+    knapsack's work limit, or in the linear form the size of the sample.
     """
-    for variable in range(m.n_pending):
-        m.best_node_type[variable] = NONE
-        m.previous_cost[variable] = m.block_cost[variable]
-    start = random_below(m, len(node_types))  # ties then go to different nodes
-    for k in range(len(node_types)):
-        node_type = node_types[(start + k) % len(node_types)]
-        variable = _price_pods_on(m, node_type)
-        if variable != NONE:
-            _add_pod_column(m, variable, node_type)
-    for variable in range(m.n_pending):
-        if m.best_node_type[variable] != NONE:
-            _add_pod_column(m, variable, m.best_node_type[variable])
+    if m.has_patterns:
+        _price_node(m, block, work, needs_bound)
+    else:
+        _price_pod(m, block, len(m.capacity) if needs_bound else work)
+
+
+def improve_block(m: MasterArrays, block: int, work: int) -> None:
+    """Find a good column, and give it some weight at once, so that the next block sees other prices."""
+    column, needs_bound = m.scalars[NEW_COLUMNS], False
+    update_block_cost(m, block)
+    price_block(m, block, work, needs_bound)
+    if m.scalars[NEW_COLUMNS] > column:
+        enter_column(m, column)

@@ -163,7 +163,7 @@ def surrogate_capacity_of(m: MasterArrays, d: int) -> float:
     return float(m.by_dimension[DUAL, d] * m.by_dimension[CAPACITY, d])
 
 
-def _sort_by_efficiency(m: MasterArrays, count: int) -> None:
+def sort_by_efficiency(m: MasterArrays, count: int) -> None:
     """Sort `order` by decreasing efficiency (Shell sort)."""
     gap = 1
     while gap < count // 3:
@@ -179,11 +179,12 @@ def _sort_by_efficiency(m: MasterArrays, count: int) -> None:
     m.scalars[WORK] += 30 * count
 
 
-def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
-    """Sort the items by efficiency, and fill the surrogate dimension greedily, the last item in part.
+def linear_bound(m: MasterArrays, count: int) -> tuple[float, float]:
+    """List the items in `order`; return the bound that the dual values give, and the surrogate capacity.
 
-    Return the profit, the surrogate capacity, and the efficiency of that *critical* item; 0 if all fit.
+    A pattern's profit is its size plus its items' *reduced profits*, each a profit minus a size.
     """
+    reduced_profits = 0.0
     capacity = 0.0
     for d in range(m.demand.shape[1]):
         capacity += surrogate_capacity_of(m, d)
@@ -194,16 +195,9 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float, float]:
         m.item_values[item, SIZE] = size
         m.item_values[item, EFFICIENCY] = m.item_values[item, PROFIT] / size
         m.order[item] = item
-    _sort_by_efficiency(m, count)
+        reduced_profits += max(m.item_values[item, PROFIT] - size, 0.0) * m.items[item, COPIES]
     capacity = capacity * (1 + 1e-12) + 1e-100  # rounding errors must not exclude a pattern that fits
-    bound, capacity_left = 0.0, capacity
-    for item in m.order[:count]:
-        copies = min(m.items[item, COPIES], capacity_left / m.item_values[item, SIZE])
-        bound += copies * m.item_values[item, PROFIT]
-        capacity_left -= copies * m.item_values[item, SIZE]
-        if copies < m.items[item, COPIES]:
-            return bound, capacity, m.item_values[item, EFFICIENCY]
-    return bound, capacity, 0.0
+    return capacity + reduced_profits, capacity
 
 
 def table_layout(m: MasterArrays, count: int) -> tuple[int, int, int, int]:

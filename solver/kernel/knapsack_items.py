@@ -11,8 +11,6 @@ describes the arrays `m` and their columns.
 
 from __future__ import annotations
 
-from typing import Final
-
 from .master import random_below, variable_price
 from .master_state import (
     BUNDLED,
@@ -28,9 +26,6 @@ from .master_state import (
     MasterArrays,
 )
 from .node_rules import UNAVAILABLE_PROFIT, add_to_rules, max_copies, needs_supporter
-
-# `sample_items` keeps about this many pending pods or, at random, twice or four times as many.
-_SAMPLE_SIZE: Final = 32
 
 
 def _write_item(m: MasterArrays, item: int, variable: int, node_type: int, copies: int, bundled: int) -> bool:
@@ -104,7 +99,9 @@ def round_capacity(m: MasterArrays, node_type: int, count: int) -> None:
         unit = 0
         for item in range(count):
             amount = int(m.item_demand[item, d])
-            while amount and unit != 1:  # Euclid's algorithm
+            if unit == 1 or (unit and int(amount / unit) * unit == amount):  # faster than a remainder
+                continue
+            while amount:  # Euclid's algorithm
                 unit, amount = amount, unit % amount
         unit = max(unit, 1)
         capacity = int(m.capacity[node_type, d])
@@ -166,12 +163,11 @@ def drop_dominated(m: MasterArrays, count: int, work: int) -> int:
     return n_retained
 
 
-def sample_items(m: MasterArrays, count: int) -> int:
+def sample_items(m: MasterArrays, count: int, sample_size: int) -> int:
     """Keep all victims and a sample of the pending pods in `order`; return how many items remain.
 
     A short search among many items would never get beyond the first few.
     """
-    sample_size = _SAMPLE_SIZE << random_below(m, 3)
     n_retained = 0
     for k in range(count):
         item = m.order[k]

@@ -7,7 +7,7 @@ result is approximate, which costs no exactness: any non-negative dual values gi
 Every change of the solution keeps `unclipped_dual = multiplier + penalty * (activity - limit)` up to date.
 Clipped to its range, that is a row's current dual value, and it becomes the `multiplier` at the end of a
 sweep. The objective is a row with a constant dual value, so a column's cost is just its entries times the
-dual values. Pricing uses a separate copy, `price`, which the caller sets and only `enter_column` updates.
+dual values. Pricing uses `price`: the mean multiplier of the last sweeps, until `enter_column` updates it.
 
 A column is a *pattern*: variables with their counts on one node type. A variable's *terms* are its
 coefficients in the rows. A *block* is a set of columns whose weights have a constant sum, such as the
@@ -40,7 +40,7 @@ def random_below(m: MasterArrays, count: int) -> int:
     return int((m.scalars[MASTER_SEED] * count) >> 32)  # scales the 32 random bits to the range
 
 
-def _wrap(position: int, count: int) -> int:
+def wrap(position: int, count: int) -> int:
     """Return `position % count` for a position below `2 * count`, without the slow division."""
     return position - count if position >= count else position
 
@@ -82,15 +82,16 @@ def expand_columns(m: MasterArrays) -> None:
     m.scalars[WORK] += 4 * end
 
 
-def _dual(m: MasterArrays, row: int) -> float:
+def dual_value(m: MasterArrays, row: int) -> float:
     """Return a row's dual value, clipped to its valid range."""
     return float(min(max(m.unclipped_dual[row], 0.0), m.max_dual[row]))
 
 
-def _column_cost(m: MasterArrays, column: int) -> float:
+def column_cost(m: MasterArrays, column: int) -> float:
+    """Return a column's cost at the current dual values."""
     total = 0.0
     for k in range(m.entry_start[column], m.entry_start[column + 1]):
-        total += _dual(m, m.entry_row[k]) * m.entry_value[k]
+        total += dual_value(m, m.entry_row[k]) * m.entry_value[k]
     return total
 
 
@@ -125,15 +126,15 @@ def _balance_block(m: MasterArrays, block: int) -> None:
     # start. The indices wrap around the block.
     start, pivot = random_below(m, count), first
     for k in range(count):
-        pivot = first + _wrap(start + k, count)
+        pivot = first + wrap(start + k, count)
         if m.weight[pivot] > 0:
             break
-    pivot_cost, position = _column_cost(m, pivot), pivot - first
+    pivot_cost, position = column_cost(m, pivot), pivot - first
     stride = _stride(m, count) if count > _SMALL_BLOCK else 1
     for _ in range(1, count):
-        position = _wrap(position + stride, count)
+        position = wrap(position + stride, count)
         column = first + position
-        cost = _column_cost(m, column)
+        cost = column_cost(m, column)
         if cost < pivot_cost - 1e-12 or (m.weight[column] > 0 and cost > pivot_cost + 1e-12):
             amount = (pivot_cost - cost) / _curvature(m, column, pivot)
             amount = min(max(amount, -m.weight[column]), m.weight[pivot])
@@ -142,7 +143,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
             # The pivot must have weight. Changing it at random lets more pairs of columns meet.
             if m.weight[pivot] <= 0 or (m.weight[column] > 0 and random_below(m, 2)):
                 pivot = column
-            pivot_cost = _column_cost(m, pivot)
+            pivot_cost = column_cost(m, pivot)
 
 
 def _add_value(m: MasterArrays, variable: int, amount: float) -> None:
@@ -159,7 +160,7 @@ def _balance_variable(m: MasterArrays, variable: int) -> None:
     for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
         row = row_of(m, term, m.node_type[variable])
         if row >= 0:
-            slope += _dual(m, row) * m.coefficients[term]
+            slope += dual_value(m, row) * m.coefficients[term]
             curvature += m.penalty[row] * m.coefficients[term] ** 2
     amount = min(max(-slope / curvature, -m.value[variable]), m.upper[variable] - m.value[variable])
     if amount != 0:
@@ -191,19 +192,20 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     """Visit all blocks and free variables in random order and update the multipliers, `sweeps` times."""
     blocks = len(m.block_start) - 1
     count = blocks + len(m.free_variables)
-    for _ in range(sweeps):
+    for number in range(sweeps):
         position, stride = random_below(m, count), _stride(m, count)
         for _ in range(count):
-            position = _wrap(position + stride, count)
+            position = wrap(position + stride, count)
             if position < blocks:
                 _balance_block(m, position)
             else:
                 _balance_variable(m, m.free_variables[position - blocks])
         for row in range(len(m.unclipped_dual)):
-            multiplier = _dual(m, row)
+            multiplier = dual_value(m, row)
             m.unclipped_dual[row] += multiplier - m.multiplier[row]
             m.multiplier[row] = multiplier
-    m.scalars[WORK] += sweeps * (2 * m.entry_start[len(m.weight)] + 10 * count + len(m.unclipped_dual))
+            m.price[row] = (number * m.price[row] + multiplier) / (number + 1)
+    m.scalars[WORK] += sweeps * (2 * len(m.entry_row) + 10 * count + len(m.unclipped_dual))
 
 
 def update_block_cost(m: MasterArrays, block: int) -> None:
@@ -254,14 +256,14 @@ def enter_column(m: MasterArrays, new: int) -> None:
     # Go to the minimum along that direction.
     slope, curvature = 0.0, 1e-12
     for row in m.touched_rows[:n_touched]:
-        slope += _dual(m, row) * m.row_scratch[row]
+        slope += dual_value(m, row) * m.row_scratch[row]
         curvature += m.penalty[row] * m.row_scratch[row] ** 2
     step = min(max(-slope / curvature, 0.0), 1.0)
     for row in m.touched_rows[:n_touched]:
         m.unclipped_dual[row] += step * m.penalty[row] * m.row_scratch[row]
-        m.price[row] = _dual(m, row)
+        m.price[row] = dual_value(m, row)
         m.row_scratch[row] = 0.0
     for column in range(m.block_start[block], m.block_start[block + 1]):
         m.weight[column] *= 1 - step
     m.new_weight[new] = step * block_weight
-    m.scalars[WORK] += 2 * (m.entry_start[m.block_start[block + 1]] - m.entry_start[m.block_start[block]])
+    m.scalars[WORK] += 4 * n_touched

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
         BoolMatrix,
         FloatMatrix,
         FloatVector,
+        IndexVector,
         IntMatrix,
         IntVector,
         Lists,
@@ -86,6 +87,7 @@ class MasterArrays(NamedTuple):
     """
 
     # The program.
+    has_patterns: bool  # False in the linear form
     n_pending: int  # the number of variables that place pending pods
     tolerance: float  # a knapsack ignores gains below this, and its bound is weakened by as much
     terms: RowLists  # by variable: (first row, key)
@@ -125,8 +127,8 @@ class MasterArrays(NamedTuple):
     column_type: IntVector  # [columns]: the node type
     weight: FloatVector  # float[columns]: the column's value in the solution
     block_start: IntVector  # [blocks + 1]: the first column of each block
-    entry_start: IntVector  # [columns + 1]: with the next two, the matrix in compressed sparse columns
-    entry_row: IntVector
+    entry_start: IndexVector  # [columns + 1]: with the next two, the matrix in compressed sparse columns
+    entry_row: IndexVector
     entry_value: FloatVector
 
     # The results of pricing.
@@ -143,8 +145,6 @@ class MasterArrays(NamedTuple):
     scalars: IntVector
     row_scratch: FloatVector  # float[R], zero between calls
     touched_rows: IntVector  # [R]: the rows at which `row_scratch` is not zero
-    previous_cost: FloatVector  # float[J]: `block_cost` before pricing in the linear form
-    best_node_type: IntVector  # [J]: the cheapest node type that this pricing found; NONE if none is cheaper
 
     # Scratch space of the knapsack.
     profit: FloatVector  # float[J]: of a new pod on the node, or of a victim that stays

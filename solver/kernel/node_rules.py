@@ -61,7 +61,7 @@ def max_copies(m: MasterArrays, variable: int, node_type: int) -> int:
     copies = m.upper[variable]
     for d in range(m.demand.shape[1]):
         if m.demand[variable, d] * copies > m.capacity[node_type, d]:
-            copies = int(m.capacity[node_type, d] // m.demand[variable, d])
+            copies = int(m.capacity[node_type, d] / m.demand[variable, d])  # exact below 2**52
     for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
         rule = m.rules.values[k, RULE]
         if m.rules.values[k, CARRIES] and m.domain[m.rule_key[rule], node_type] >= 0:

@@ -28,8 +28,8 @@ from numba.extending import (
 
 from .assignment import fits, overload_change, passes_static_filters
 from .items import class_on, random_below
+from .master import column_cost, dual_value, row_of, variable_price
 from .master import random_below as master_random_below
-from .master import row_of
 from .master_state import MasterArrays
 from .relaxation import run_task as relaxation_task
 from .search import run_task as search_task
@@ -39,6 +39,7 @@ from .tables import EMPTY_VALUE_BY_TYPE
 # Inlining these is worth its compile time.
 _INLINED: Final[frozenset[object]] = frozenset(
     {random_below, master_random_below, class_on, overload_change, fits, passes_static_filters, row_of}
+    | {column_cost, dual_value, variable_price}
 )
 
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from .knapsack import improve_node, price_node, price_pods
+from .knapsack import improve_block, price_block
 from .master import add_activities, expand_columns, sweep, update_block_cost, variable_price
 
 if TYPE_CHECKING:
@@ -19,17 +19,16 @@ if TYPE_CHECKING:
 LOAD: Final = 0  # build the matrix from the columns' patterns, and the dual values from their weights
 SWEEP: Final = 1  # improve the solution of the master problem
 REDUCED_COSTS: Final = 2  # compute the lowest reduced cost of each block, and that of each free variable
-PRICE_PODS: Final = 3  # find columns that place single pods
-PRICE_NODES: Final = 4  # find the best pattern of each node type, and a bound on its reduced cost
-IMPROVE_NODES: Final = 5  # find good patterns quickly, and give them weight at once
+PRICE: Final = 3  # find the best column of each block, and a bound on its reduced cost
+IMPROVE: Final = 4  # find good columns quickly, and give them weight at once
 
 
 def run_task(
-    m: MasterArrays, task: int, node_types: IntVector, amount: int, _unused: int, _also_unused: int
+    m: MasterArrays, task: int, blocks: IntVector, amount: int, _unused: int, _also_unused: int
 ) -> int:
-    """Run a task on some node types. The results are stored in the arrays.
+    """Run a task on some blocks. The results are stored in the arrays.
 
-    `amount` is the number of sweeps, or the work limit of each knapsack. The last two arguments and the
+    `amount` is the number of sweeps, or the `work` of `price_block`. The last two arguments and the
     return value only give this function the same signature as `search.run_task`.
     """
     if task == LOAD:
@@ -42,12 +41,11 @@ def run_task(
             update_block_cost(m, block)
         for k, variable in enumerate(m.free_variables):
             m.free_variable_cost[k] = variable_price(m, variable, m.node_type[variable])
-    elif task == PRICE_PODS:
-        price_pods(m, node_types)
-    elif task == PRICE_NODES:
-        for node_type in node_types:
-            price_node(m, node_type, amount)
+    elif task == PRICE:
+        needs_bound = True
+        for block in blocks:
+            price_block(m, block, amount, needs_bound)
     else:
-        for node_type in node_types:
-            improve_node(m, node_type, amount)
+        for block in blocks:
+            improve_block(m, block, amount)
     return 0

@@ -13,6 +13,7 @@ if TYPE_CHECKING:
 IntVector: TypeAlias = NDArray[np.int64]
 IntMatrix: TypeAlias = NDArray[np.int64]
 SmallMatrix: TypeAlias = NDArray[np.int32]  # 32-bit entries, to save memory
+IndexVector: TypeAlias = NDArray[np.uint32]  # unsigned, which spares Numba its test for negative indices
 FloatVector: TypeAlias = NDArray[np.float64]
 FloatMatrix: TypeAlias = NDArray[np.float64]
 BoolVector: TypeAlias = NDArray[np.bool_]
@@ -62,6 +63,7 @@ EMPTY_VALUE_BY_TYPE: Final[dict[str, Any]] = {
     "IntVector": np.zeros(0, dtype=np.int64),
     "IntMatrix": np.zeros((0, 0), dtype=np.int64),
     "SmallMatrix": np.zeros((0, 0), dtype=np.int32),
+    "IndexVector": np.zeros(0, dtype=np.uint32),
     "FloatVector": np.zeros(0),
     "FloatMatrix": np.zeros((0, 0)),
     "BoolVector": np.zeros(0, dtype=np.bool_),

@@ -35,7 +35,7 @@ from ..kernel.master_state import NEW_COLUMNS, PATTERN_COUNT, PATTERN_VARIABLE, 
 from ..kernel.tables import group_by
 from ..work import OPERATION, ROUND, charge
 from .columns import Columns, node_patterns, pod_columns
-from .master_arrays import MAX_DUAL, PATTERNS_PER_PASS, allocate
+from .master_arrays import MAX_DUAL, allocate
 from .tier_program import TierProgram
 
 if TYPE_CHECKING:
@@ -50,15 +50,23 @@ if TYPE_CHECKING:
 _PENALTY: Final = 0.3
 _DIVE_PENALTY: Final = 0.8
 _TIER_PENALTY: Final = 20.0
-# Sweeps over the known columns between two rounds of pricing.
-_SWEEPS: Final = 30
-_DIVE_SWEEPS: Final = 12
+# The solution has stalled if its priced excess changes by a factor in this range, and slack offsets little of
+# it. All dual values then grow by the last factor.
+_STALLED_RANGE: Final = (0.8, 1.3)
+_MIN_NET_EXCESS: Final = 0.7
+_DUAL_GROWTH: Final = 1.2
+# The dual value of a closed row, as a multiple of the largest of a tier.
+_CLOSED_ROW_DUAL: Final = 4
+# Sweeps over the known columns between two rounds of pricing, by default.
+_FEW_SWEEPS: Final = 12
 # Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
 # A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
 _DIVE_DUAL: Final = 3.0
-# Rounds after which a column without weight is dropped.
+# Rounds after which a pattern without weight is dropped. The linear form's columns are cheap to find again.
 _MAX_AGE: Final = 8
+# The node types that the linear form compares for a new column, unless it needs a bound.
+_SAMPLED_NODES: Final = 16
 # Node types that are priced between two looks at the deadline.
 _CHUNK: Final = 64
 # A row without a dual value still has this weight in `violation`, for one typical coefficient of excess.
@@ -69,7 +77,12 @@ _USAGE_TOLERANCE: Final = 0.1
 # kernel.
 _WORK_PER_ENTRY: Final = 20
 _WORK_PER_CALL: Final = 20_000
-_NO_NODE_TYPES: Final = np.zeros(0, dtype=np.int64)
+_NO_BLOCKS: Final = np.zeros(0, dtype=np.int64)
+
+
+def _dot(left: FloatVector, right: FloatVector) -> float:
+    """Multiply vectors without BLAS, whose idle threads would take a core from the search."""
+    return float((left * right).sum())
 
 
 @dataclass(frozen=True, eq=False)
@@ -116,7 +129,7 @@ class Master:
     Attributes
     ----------
     prices : float[R]
-        The latest dual values.
+        The mean dual values of the latest sweeps, which oscillate less than those of the last one.
     free_values : float[J]
         The latest values of the free variables.
     row_limits : float[R]
@@ -158,7 +171,7 @@ class Master:
             np.diff(program.nodes_by_type.start) if patterns else self.upper[: self._n_pending].copy()
         )
         self.columns = Columns.none()
-        self._sweeps, self._penalty = _SWEEPS, _PENALTY
+        self._is_diving = False
         self.violation = math.inf
         self.knapsack_gap = 0.0
         self._refining_work = 0
@@ -211,14 +224,20 @@ class Master:
         values = np.clip(linear.block_costs, 0, MAX_DUAL) * self.absence_has_cost * (linear.multiplicity > 0)
         self.prices[program.first_class_row : program.first_capacity_row] = values
 
-    def solve_restricted(self) -> None:
+    def solve_restricted(self, sweeps: int = _FEW_SWEEPS) -> None:
         """Improve the weights of the known columns, and the dual values."""
         columns, program, tier_program = self.columns, self.program, self._tier_program
         # Drop old columns and those of finished blocks, and sort the others by block.
-        retained = np.flatnonzero((columns.age <= _MAX_AGE) & (self.multiplicity[columns.block] > 0))
+        max_age = _MAX_AGE if self.patterns else 0
+        retained = np.flatnonzero((columns.age <= max_age) & (self.multiplicity[columns.block] > 0))
         columns = columns.select(retained[np.argsort(columns.block[retained], kind="stable")])
         self.columns = columns
         entries = int(np.diff(self._arrays.terms.start)[columns.pattern[:, PATTERN_VARIABLE]].sum())
+        if self._arrays.multiplier[self.tier]:  # zero until the first call
+            self.prices[:] = self._arrays.multiplier
+        # A closed row's dual value costs the bound nothing, and the sweeps would raise only a few at a time.
+        tier_prices = (self.prices * tier_program.norms)[: self.tier + 1]
+        self.prices[tier_program.closed_rows] = _CLOSED_ROW_DUAL * tier_prices.max()
         penalty = self._penalties()
         self._arrays = m = self._arrays._replace(
             penalty=penalty,
@@ -227,21 +246,34 @@ class Master:
             column_type=columns.node_type,
             weight=columns.weight,
             block_start=np.searchsorted(columns.block, np.arange(len(self.multiplicity) + 1)),
-            entry_start=np.zeros(len(columns.block) + 1, dtype=np.int64),
-            entry_row=np.empty(entries, dtype=np.int64),
+            entry_start=np.zeros(len(columns.block) + 1, dtype=np.uint32),
+            entry_row=np.empty(entries, dtype=np.uint32),
             entry_value=np.empty(entries),
         )
         # The kernel needs `multiplier + penalty * (activity - limit)`. `LOAD` adds the part of the activity.
         m.multiplier[:] = self.prices
         m.unclipped_dual[:] = self.prices - penalty * self.row_limits
         self._run(tasks.LOAD)
-        self._run(tasks.SWEEP, amount=self._sweeps)
-        self.prices[:] = m.multiplier
+        self._run(tasks.SWEEP, amount=sweeps)
         # The linear form's columns for absent pods never age, because pricing cannot generate them.
         permanent = False if self.patterns else columns.pattern[:, PATTERN_VARIABLE] >= program.first_absent
         columns.age[:] = np.where((columns.weight > 0) | permanent, 0, columns.age + 1)
+        previous_slack = self._slack
         self._evaluate()
+        if self.patterns and not self._is_diving and self._has_stalled(previous_slack):
+            m.multiplier[:] = np.minimum(_DUAL_GROWTH * m.multiplier, m.max_dual)
+            m.multiplier[self.tier] = 1
         charge(ROUND + _WORK_PER_ENTRY * OPERATION * (len(self.row_limits) + entries + len(tier_program.row)))
+
+    def _has_stalled(self, previous_slack: FloatVector) -> bool:
+        """Whether the solution stays slightly infeasible, because all dual values are too low.
+
+        That happens if a tier above has hardly any slack. Small violations would raise them very slowly.
+        """
+        excess, before = (s[self.tier] - _dot(self.prices, s) for s in (self._slack, previous_slack))
+        low, high = _STALLED_RANGE
+        is_violated = excess > _MIN_NET_EXCESS * self.violation + _MIN_VIOLATION_PRICE
+        return bool(is_violated and low * before < excess < high * before)
 
     def _evaluate(self) -> None:
         """Compute the solution's `objective` and `violation`, from the free variables and the columns."""
@@ -256,7 +288,7 @@ class Master:
         excess = np.maximum(-self._slack, 0) * self._active
         excess[self.tier] = 0
         self.objective = float(activity[self.tier] + program.unavoidable_cost[self.tier])
-        self.violation = float(excess @ (self.prices + _MIN_VIOLATION_PRICE / tier_program.norms))
+        self.violation = _dot(excess, self.prices + _MIN_VIOLATION_PRICE / tier_program.norms)
 
     def price(self, effort: int, deadline: Deadline) -> DualBound | None:
         """Add the best column of each block; return the bound, or None if the deadline passed first.
@@ -267,26 +299,22 @@ class Master:
         self._run(tasks.REDUCED_COSTS)
         slopes = m.free_variable_cost[: len(m.free_variables)]
         self._free_cost = math.fsum((np.minimum(slopes, 0) * self.upper[m.free_variables]).tolist())
-        types = np.flatnonzero(self.multiplicity) if self.patterns else np.arange(len(m.capacity))
-        return self._dual_bound() if self._generate(types, effort, deadline) else None
+        blocks = np.flatnonzero(self.multiplicity)
+        return self._dual_bound() if self._generate(blocks, effort, deadline) else None
 
-    def improve_patterns(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
-        """Price node types one after another, each at the prices that the previous ones leave.
+    def improve_columns(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
+        """Price blocks one after another, each at the prices that the previous ones leave.
 
-        At fixed prices, all nodes choose the same pods. This gives columns that fit together, but no bound.
+        At fixed prices, all nodes choose the same pods, and all pods the same nodes. This gives columns that
+        fit together, but no bound.
         """
-        prices = self.prices.copy()
-        nodes = self.multiplicity
-        # Each node type gets its share of `PATTERNS_PER_PASS` patterns, rounded up.
-        repeats = np.minimum(nodes, np.ceil(PATTERNS_PER_PASS * nodes / max(nodes.sum(), 1)).astype(np.int64))
-        types = random.permutation(np.repeat(np.arange(len(nodes)), repeats))
-        self._generate(types, effort, deadline, tasks.IMPROVE_NODES)
+        prices, sizes = self.prices.copy(), self.multiplicity
+        self.prices[:] = self._arrays.multiplier
+        n_columns = len(self._arrays.new_weight) - len(sizes)  # each block gets its share, rounded up
+        repeats = np.minimum(sizes, np.ceil(n_columns * sizes / max(sizes.sum(), 1)).astype(np.int64))
+        blocks = random.permutation(np.repeat(np.arange(len(sizes)), repeats))
+        self._generate(blocks, effort if self.patterns else _SAMPLED_NODES, deadline, tasks.IMPROVE)
         self.prices[:] = prices
-
-    def price_on(self, node_types: Ints) -> None:
-        """Add the linear form's best columns on some node types. That gives no bound."""
-        self._run(tasks.REDUCED_COSTS)
-        self._generate(node_types, 0, NEVER)
 
     def refine(self, effort: int, deadline: Deadline) -> DualBound:
         """Search the knapsacks that the last `price` left unsolved again; return the new bound."""
@@ -335,7 +363,7 @@ class Master:
 
     def start_dive(self, columns: Columns) -> None:
         """Add columns, and cap the dual values, so that a dive may exceed any row at a high price."""
-        self.columns, self._sweeps, self._penalty = self.columns.joined(columns), _DIVE_SWEEPS, _DIVE_PENALTY
+        self.columns, self._is_diving = self.columns.joined(columns), True
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
         np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
 
@@ -393,12 +421,12 @@ class Master:
         max_evictions = self.upper[self._n_pending : self._n_pending + len(evictions)]
         return placements[self.upper[placements[:, 0]] > 0], np.minimum(evictions, max_evictions)
 
-    def _run(self, task: int, node_types: Ints = _NO_NODE_TYPES, amount: int = 0) -> None:
+    def _run(self, task: int, blocks: Ints = _NO_BLOCKS, amount: int = 0) -> None:
         """Run a task of the kernel, and charge its work plus a constant for the call."""
         m = self._arrays
         before = int(m.scalars[WORK])
         unused = (0, 0)  # both kernels have one signature
-        self._kernel(m, task, node_types, amount, *unused)
+        self._kernel(m, task, blocks, amount, *unused)
         charge(OPERATION * (int(m.scalars[WORK]) - before + _WORK_PER_CALL))
 
     def _penalties(self) -> FloatVector:
@@ -410,7 +438,8 @@ class Master:
         """
         program = self.program
         norms = self._tier_program.norms  # each row's typical coefficient
-        penalty = self._penalty * (0.5 * norms[self.tier] + self.prices * norms) / norms**2
+        share = _DIVE_PENALTY if self._is_diving else _PENALTY
+        penalty = share * (0.5 * norms[self.tier] + self.prices * norms) / norms**2
         penalty[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
             np.maximum(self._tier_program.variables_by_tier, 1)
         )
@@ -424,22 +453,17 @@ class Master:
         penalty[self.tier] = 0
         return np.asarray(penalty * self._active)
 
-    def _generate(
-        self, node_types: Ints, effort: int, deadline: Deadline, task: int = tasks.PRICE_NODES
-    ) -> bool:
-        """Price on some node types, and keep the new columns; return whether there was time for all."""
+    def _generate(self, blocks: Ints, effort: int, deadline: Deadline, task: int = tasks.PRICE) -> bool:
+        """Price some blocks, and keep the new columns; return whether there was time for all."""
         m = self._arrays
         m.scalars[NEW_COLUMNS] = 0
         m.new_weight[:] = 0
-        complete = True
-        if self.patterns:
-            for first in range(0, len(node_types), _CHUNK):
-                if deadline.expired:
-                    complete = False
-                    break
-                self._run(task, node_types[first : first + _CHUNK], effort)
-        else:
-            self._run(tasks.PRICE_PODS, node_types)
+        complete, chunk = True, _CHUNK if self.patterns else max(len(blocks), 1)
+        for first in range(0, len(blocks), chunk):
+            if self.patterns and deadline.expired:
+                complete = False
+                break
+            self._run(task, blocks[first : first + chunk], effort)
         if count := int(m.scalars[NEW_COLUMNS]):
             lengths, pattern = np.diff(m.new_start[: count + 1]), m.new_pattern[: m.new_start[count]]
             self.columns = self.columns.joined(
@@ -459,9 +483,8 @@ class Master:
         )
         # The rounding error is proportional to the size of the terms: each dual value times its row's limit,
         # and times the row's activity if all pods were in it.
-        magnitude = self.prices @ (
-            np.abs(self.row_limits) + self._tier_program.norms * (self.upper.sum() + 1)
-        )
+        max_activity = self._tier_program.norms * (self.upper.sum() + 1)
+        magnitude = _dot(self.prices, np.abs(self.row_limits) + max_activity)
         constant = math.fsum([self._free_cost, *np.concatenate(terms).tolist()]) - _ROUNDING * magnitude
         prices = self.prices[: program.first_capacity_row].copy()
         if not self.patterns:

@@ -68,6 +68,7 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
     scalars[layout.MASTER_SEED] = seed
     return MasterArrays(
         # The program.
+        has_patterns=patterns,
         n_pending=program.n_pending,
         tolerance=_TOLERANCE / len(program.type_of_node),  # for each node
         terms=terms,
@@ -101,8 +102,8 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         column_type=_integers(0),
         weight=np.zeros(0),
         block_start=_integers(0),
-        entry_start=_integers(0),
-        entry_row=_integers(0),
+        entry_start=np.zeros(0, dtype=np.uint32),
+        entry_row=np.zeros(0, dtype=np.uint32),
         entry_value=np.zeros(0),
         # The results of pricing.
         block_cost=np.zeros(n_blocks),
@@ -117,8 +118,6 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         scalars=scalars,
         row_scratch=np.zeros(n_rows),
         touched_rows=_integers(n_rows),
-        previous_cost=np.zeros(n_variables),
-        best_node_type=_integers(n_variables),
         profit=np.zeros(n_variables),
         items=_integers(max_items, layout.N_ITEM_COLUMNS),
         item_demand=np.zeros((max_items, n_dimensions)),

@@ -43,11 +43,12 @@ if TYPE_CHECKING:
 _PATIENCE: Final = 4
 # It also hands over once its distance is below this share of the plan's gap.
 _LINEAR_SHARE: Final = 0.03
-# On a large cluster, the linear form takes a few iterations on a sample of the nodes before each full one.
-_SAMPLED_ITERATIONS: Final = 3
-_SAMPLED_NODES: Final = 100
-# Passes of sequential pricing in an iteration of the pattern form.
-_SEQUENTIAL_PASSES: Final = 2
+# An iteration's passes of sequential pricing, and the sweeps before each: with patterns, and without.
+_PATTERN_PASSES: Final = (30, 30)
+_LINEAR_PASSES: Final = (10, 10, 10, 10)
+_TYPES_PER_PASS: Final = 100  # with fewer node types, pricing them all is cheap
+# The sweeps whose mean dual values give a bound.
+_BOUNDING_SWEEPS: Final = 30
 # The work on one knapsack in every iteration. To *refine* the bound is to search the unsolved knapsacks again
 # with more work, until that reaches the maximum.
 _QUICK_EFFORT: Final = 10_000
@@ -71,6 +72,9 @@ _FIRST_BOUND: Final = 0.02
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
 _ITERATIONS_BEFORE_DIVE: Final = 12
+# The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
+_LAG: Final = 0.25
+_MAX_ITERATIONS: Final = 12
 # The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
 # better solution, the same style is repeated.
 _DIVES: Final = (
@@ -130,7 +134,6 @@ class NodeRelaxation:
         self._kernel = kernel
         self._random = np.random.default_rng(seed)
         self.program = build_program(model)
-        self._is_wide = self.program.n_types > 2 * _SAMPLED_NODES
         self._searches: dict[int, _TierSearch] = {}
         self._dual_bounds: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
@@ -213,6 +216,13 @@ class NodeRelaxation:
         return bool(
             master and master.given == tuple(given) and master.objective < cost - step * (1 - _TOLERANCE)
         )
+
+    def lags_behind(self, given: Sequence[int], cost: int) -> bool:
+        """Whether dives have narrowed a plan's gap so far that the bound may account for much of the rest."""
+        if not self.can_dive(given) or (search := self._searches[len(given)]).iterations >= _MAX_ITERATIONS:
+            return False
+        master, bound = search.master, self.bound(given)
+        return bool(search.dives) and master.objective + master.violation > bound + _LAG * (cost - bound)
 
     def can_dive(self, given: Sequence[int]) -> bool:
         """Whether a tier's pattern form is solved well enough to guide a dive."""
@@ -309,15 +319,11 @@ class NodeRelaxation:
         `knapsack_gap` is by how much the tier's bound could rise if they were all solved.
         """
         master = search.master
-        if master.patterns:
-            for _ in range(_SEQUENTIAL_PASSES):
-                master.solve_restricted()
-                master.improve_patterns(_QUICK_EFFORT // 2, self._random, overrun)
-        elif self._is_wide:
-            for _ in range(_SAMPLED_ITERATIONS):
-                master.solve_restricted()
-                master.price_on(self._random.permutation(self.program.n_types)[:_SAMPLED_NODES])
-        master.solve_restricted()
+        linear_passes = _LINEAR_PASSES[: 1 + self.program.n_types // _TYPES_PER_PASS]
+        for sweeps in _PATTERN_PASSES if master.patterns else linear_passes:
+            master.solve_restricted(sweeps)
+            master.improve_columns(_QUICK_EFFORT // 2, self._random, overrun)
+        master.solve_restricted(_BOUNDING_SWEEPS)
         if (dual_bound := master.price(_QUICK_EFFORT, overrun)) is None:
             return
         search.iterations += 1

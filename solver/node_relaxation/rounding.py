@@ -129,7 +129,7 @@ def _dive(
             master.solve_restricted()
             if round_ and master.violation < _DIVE_VIOLATION and not is_first_step:
                 break
-            master.improve_patterns(_DIVE_EFFORT, random, deadline)
+            master.improve_columns(_DIVE_EFFORT, random, deadline)
         master.solve_restricted()
         # The objective covers the free nodes, and subtracting the negative limit adds the fixed ones. The sum
         # may be too high by as much as the violation, since the master is solved only roughly.

@@ -39,6 +39,8 @@ class TierProgram:
         The tiers above that have no slack, with their costs. Fixing variables relies on them.
     upper : int64[J]
         Zero for variables that these tiers rule out, and for pods that cannot help the tier.
+    closed_rows : bool[R]
+        The coupling rows that rule out some placements; see `_fix_variables`.
     absence_has_cost : bool[pending variables]
         Whether an absent pod costs in this tier or above.
     is_relevant : bool[pending variables]
@@ -70,7 +72,7 @@ class TierProgram:
             t: int(cost) for t, cost in enumerate(given, start=1) if cost <= program.unavoidable_cost[t]
         }
         self.upper = program.upper.copy()
-        self._fix_variables(self.limits(given))
+        self.closed_rows = self._fix_variables(self.limits(given))
         has_cost = np.zeros(len(self.upper), dtype=np.bool_)
         has_cost[self.term_variable[(self.row > 0) & (self.row <= self.tier)]] = True
         self.absence_has_cost = has_cost[program.first_absent :]
@@ -134,11 +136,11 @@ class TierProgram:
         entries = np.vstack((program.fixed_counts.values, new_entries))
         return capacity, group_by(np.append(old_types, types.repeat(n_rules)), entries, program.n_types)
 
-    def _fix_variables(self, limits: FloatVector) -> None:
+    def _fix_variables(self, limits: FloatVector) -> Bools:
         """Fix evictions and auxiliary variables at zero if they have a positive term in a closed row.
 
         A row is *closed* if its limit is at most 0, and no variable that can still be positive has a negative
-        term in it. Fixing variables can close further rows, so this repeats.
+        term in it. Fixing variables can close further rows, so this repeats. Return `closed_rows`.
         """
         program = self.program
         rows = np.arange(len(limits))
@@ -155,7 +157,7 @@ class TierProgram:
             closed[self.row[is_unfixed & negative]] = False
             fixed = self.term_variable[is_unfixed & positive & closed[self.row]]
             if not len(fixed):
-                return
+                return np.asarray(closed & coupling & (limits == 0) & self._rows_of(is_placement & positive))
             self.upper[fixed] = 0
 
     def _rows_of(self, terms: Bools) -> Bools:

@@ -94,9 +94,8 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
                 master.start_from(*counts_of(model, program, start))
                 for _ in range(PRICING_ITERATIONS):
                     master.solve_restricted()
-                    if patterns:
-                        master.improve_patterns(1_000, np.random.default_rng(seed), NEVER)
-                        master.solve_restricted()
+                    master.improve_columns(1_000, np.random.default_rng(seed), NEVER)
+                    master.solve_restricted()
                     check_bound(master.price(random.choice([1, 100_000]), NEVER).bound, plans, tier)
             with metering():
                 cost = min(costs[tier] for costs in plans if costs[:tier] == limits)

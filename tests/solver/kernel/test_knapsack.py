@@ -77,7 +77,7 @@ def price_only_node(arrays, kernel, work):
     # Going in, this is the cost to beat, so any pattern is reported. Coming out, it is the lower bound.
     arrays.block_cost[0] = 1e3
     node_types, unused = np.zeros(1, dtype=np.int64), 0
-    kernel(arrays, relaxation.PRICE_NODES, node_types, work, unused, unused)
+    kernel(arrays, relaxation.PRICE, node_types, work, unused, unused)
     assert arrays.scalars[NEW_COLUMNS] == 1
     entries = arrays.new_pattern[arrays.new_start[0] : arrays.new_start[1]]  # rows of (variable, count)
     return arrays.block_cost[0], dict(entries.tolist())
