@@ -124,10 +124,12 @@ class Focus:
         self._costs, self._gap = costs, gaps[self.tier]
         wide = [k for k in tiers if gaps[k] > max(1, _NEARLY_CLOSED_GAP * abs(costs[k]))]
         share = _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
-        if self.tier not in wide:
+        # Even one unit of the first tier, such as a free node, is worth a long search.
+        is_wide = self.tier in wide or (self.tier == 0 and gaps[0] > _NEARLY_CLOSED_GAP * abs(costs[0]))
+        if not is_wide:
             share = min(share, _NEARLY_CLOSED_TURNS / (1 + sum(k > self.tier for k in wide)))
         seconds = (end - self._started_at) * share
-        self.patience = seconds * (_PATIENCE if self.tier in wide else _PATIENCE_IF_NEARLY_CLOSED)
+        self.patience = seconds * (_PATIENCE if is_wide else _PATIENCE_IF_NEARLY_CLOSED)
         self._ends_at = self._started_at + seconds
         return sorted(tiers, key=lambda k: (k < self.tier, k))
 

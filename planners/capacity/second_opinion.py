@@ -25,8 +25,7 @@ _MAX_SECONDS: Final = 0.3
 
 def schedule_and_challenge(state: BuyingState, methods: Sequence[Method]) -> None:
     """Run the methods, get a second opinion, and run them again if it has refuted a bound."""
-    # Time can also run out between turns, while a method builds a round to decide whether it applies.
-    with Interruption() as interruption, suppress(OutOfTime):
+    with Interruption() as interruption:
         schedule(state, methods, state.options.workers)
         withdrawn = state.incumbent.withdrawn
         if not (state.interrupted or state.deadline.expired):

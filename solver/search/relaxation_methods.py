@@ -38,6 +38,8 @@ _SMALL_FORM: Final = 10_000
 _DIVE_SHARE: Final = 0.7
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
+# Bounds go first only while the time left exceeds this share of the time spent on them.
+_URGENT_UNTIL: Final = 0.25
 
 
 class RelaxedMethod(Method):
@@ -89,13 +91,14 @@ class ColumnGeneration(RelaxedMethod):
         return self._problem.has_model_for(tier)
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether the tier lacks a first bound, and this method has used less time than is left."""
+        """Whether the tier lacks a first bound, or its bound lags behind the dives."""
         if not self._urgent:
             return False
         if (relaxation := self._problem.relaxation(tier)) is None:
             return True
-        has_time = self.state.tally(self.name).seconds < self.state.deadline.remaining
-        return has_time and not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
+        has_time = self.state.deadline.remaining > _URGENT_UNTIL * self.state.tally(self.name).seconds
+        *given, cost = self._problem.costs(tier)
+        return has_time and (not relaxation.has_first_bound(given) or relaxation.lags_behind(given, cost))
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic
 from ..failures import containing_errors
+from ..kernel.compiler import is_compiling
 from ..turns import Account, Focus, success_rate
 
 if TYPE_CHECKING:
@@ -35,6 +36,8 @@ _SHORTEST_TURN: Final = 0.3
 # otherwise, which gives it only the turns of a thread that would be idle.
 _LOOK_AHEAD_WEIGHT: Final = 0.15
 _IDLE_WEIGHT: Final = 1e-3
+# In this last share of the time limit, urgent turns that look ahead no longer wait for the focus.
+_LAST_SHARE: Final = 1 / 3
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -118,7 +121,8 @@ def schedule(
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     """
-    _Scheduler(state, methods, min(threads, MAX_THREADS), audit).run()
+    with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
+        _Scheduler(state, methods, min(threads, MAX_THREADS), audit).run()
 
 
 @contextmanager
@@ -175,20 +179,21 @@ class _Scheduler:
             raise self._errors[0]
 
     def _take_turns(self, *, is_main: bool) -> None:
-        """Take turns until the search ends. A thread without a turn waits, as running turns may add work."""
+        """Take turns until the end. A thread without a turn waits, as a turn or a kernel may add work."""
         state = self._state
         try:
             self._lock.acquire()
             is_last = [threading.current_thread()] == self._helpers[-1:]
             while not (self._stopping or state.interrupted or state.deadline.expired):
+                awaits_kernel = state.is_large and is_compiling()
                 if is_last and state.is_core_lent():
                     self._lock.wait(_SHORTEST_TURN)
                 elif turn := self._next_turn(is_main=is_main):
                     self._take(turn)
                     self._lock.notify_all()
                     state.report_best(state.names[turn.tier])
-                elif is_main and (not self._running or not self._open_tiers):
-                    return  # no running turn can add work, or no tier is open
+                elif is_main and not (self._open_tiers and (self._running or awaits_kernel)):
+                    return
                 else:
                     self._lock.wait(_SHORTEST_TURN)
         finally:
@@ -251,7 +256,8 @@ class _Scheduler:
         account, budget = self._accounts[method, tier], method.first_budget(tier)
         weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
         weight *= success_rate([self._accounts[method, k] for k in range(tier)])  # tiers tend to be alike
-        is_urgent = is_main and not (distance and method.looks_ahead) and method.is_urgent(tier)
+        is_early = self._state.deadline.remaining > _LAST_SHARE * self._state.options.time_limit
+        is_urgent = is_main and not (distance and method.looks_ahead and is_early) and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)
         n_threads = 1 + n_running if method.concurrent else 1 + bool(self._helpers)

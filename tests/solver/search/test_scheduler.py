@@ -11,6 +11,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import OutOfTime, use_clock
 from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.search import scheduler
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method, schedule
 from kubestow.solver.search.state import SearchState
@@ -220,3 +221,46 @@ def test_a_nearly_closed_tier_shares_the_time_with_the_wide_gaps_below_it():
         focus.order(tiers, [10_000] * 4, [90 - now, 900, 900, 900], now, end=100)[0] for now in range(60)
     ]
     assert first.index(1) == 30
+
+
+@pytest.mark.parametrize("tier, seconds", [(0, 36), (1, 13)])
+def test_a_gap_of_one_in_twenty_is_worth_a_long_search_only_in_the_first_tier(tier, seconds):
+    focus, tiers = Focus(), []
+    for now in range(60):
+        tiers.append(focus.order([tier, 2], [20, 20, 150], [1 - tier, tier, 20], now, end=100)[0])
+        focus.turns_since_gain += 1
+    assert tiers.index(2) == seconds
+
+
+def test_a_large_round_waits_for_the_compiler_if_no_other_method_applies(monkeypatch):
+    polls = []
+    monkeypatch.setattr(scheduler, "is_compiling", lambda: polls.append(None) or len(polls) < 2)
+    monkeypatch.setattr(FakeSearch, "is_large", True)
+
+    class Compiled(Idle):
+        def applies(self, tier):
+            return len(polls) >= 2
+
+    assert FakeSearch(5, 0, 0).run(Compiled).seconds()["idle"] == pytest.approx(LIMIT)
+
+
+def test_time_that_runs_out_between_turns_ends_the_search():
+    class Undecided(Idle):
+        def applies(self, tier):
+            raise OutOfTime
+
+    assert FakeSearch(5, 0, 0).run(Undecided).turns == []
+
+
+def test_every_open_tier_gets_its_first_bound_before_the_time_ends():
+    class FirstBound(Idle):
+        name, looks_ahead, time_weight = "bound", True, 1e-9
+
+        def is_urgent(self, tier):
+            return not any(turn[1:3] == (self.name, tier) for turn in self.state.turns)
+
+    search = FakeSearch(500, 500, 500)
+    search.now = 0.7 * LIMIT
+    assert [turn[1:3] for turn in search.run(Gaining, FirstBound).turns[:3]] == [
+        ("bound", k) for k in range(3)
+    ]
