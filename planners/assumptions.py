@@ -13,8 +13,7 @@ from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
 from ..models.lifecycle.deletions import deleted_with_victims
-from ..models.lifecycle.owners import Owners, active_pods, owner_key
-from ..models.lifecycle.rollouts import rolling_workloads
+from ..models.lifecycle.owners import Owners, is_active, owner_key
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Sequence
@@ -126,13 +125,13 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
         "in a rollout, a new pod is ready once it is bound, and a deleted pod ends at once",
         map(" ".join, changed.rollouts),
     )
+    active = Owners(before).dependents(filter(is_active, before.pods)) if changed.rollouts else {}
     yield from assumption_about(
         "unready pods stay unready until a rollout replaces them",
         (
             pod.key
-            for item in rolling_workloads(before)
-            if (item.kind, item.key) in changed.rollouts
-            for pod in active_pods(before, item)
+            for key in changed.rollouts
+            for pod in active[key]
             if pod.spec.node_name and not is_healthy(pod, {}, before.now)
         ),
     )

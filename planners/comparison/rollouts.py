@@ -21,7 +21,7 @@ from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.deletions import Deletions
-from ...models.lifecycle.owners import Owners, active_pods, owner_key, renamed_pod
+from ...models.lifecycle.owners import Owners, is_active, renamed_pod
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ...models.lifecycle.pod_removal import without_pods
 from ...models.lifecycle.rollouts import (
@@ -49,8 +49,7 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
     snapshot = changed.snapshot
     if not changed.rollouts:
         return changed, ()
-    workloads = [item for item in rolling_workloads(snapshot) if (item.kind, item.key) in changed.rollouts]
-    states = [_initial_state(snapshot, item, changed.rollouts[item.kind, item.key]) for item in workloads]
+    states = list(_initial_states(changed))
     simulator = _RolloutSimulator(snapshot, states)
     results = tuple(map(simulator.play, states))
     # A deleted pod is *recreated* if its replacement has the same name, as in a StatefulSet. Otherwise it is
@@ -97,20 +96,22 @@ class _RolloutState:
     new: list[Pod] = field(default_factory=list)
 
 
-def _initial_state(snapshot: Snapshot, item: RollingWorkload, up_to_date: Collection[str]) -> _RolloutState:
-    rollout = _RolloutState(item)
-    node_order = {node.name: n for n, node in enumerate(snapshot.nodes)}
-    pods = active_pods(snapshot, item)
-    if isinstance(item, StatefulSet):  # a pod that cannot finish terminating keeps its ordinal, unready
-        pods += (
-            pod for pod in snapshot.pods if pod.is_terminating and owner_key(pod) == (item.kind, item.key)
-        )
-    for pod in sorted(pods, key=lambda pod: node_order.get(place_of(item, pod), 0)):
-        if not updates_pod(item, pod):
-            rollout.held.append(pod)
-        else:
-            (rollout.current if pod.key in up_to_date or pod.is_terminating else rollout.old).append(pod)
-    return rollout
+def _initial_states(changed: ChangedCluster) -> Iterator[_RolloutState]:
+    owners = Owners(changed.snapshot)
+    node_order = {node.name: n for n, node in enumerate(changed.snapshot.nodes)}
+    owned = owners.dependents(changed.snapshot.pods)
+    for item in rolling_workloads(changed.snapshot):
+        if (up_to_date := changed.rollouts.get((item.kind, item.key))) is None:
+            continue
+        rollout, pods = _RolloutState(item), list(filter(is_active, owned[item.kind, item.key]))
+        if isinstance(item, StatefulSet):  # a pod that cannot finish terminating keeps its ordinal, unready
+            pods += (pod for pod in owned[item.kind, item.key] if pod.is_terminating)
+        for pod in sorted(pods, key=lambda pod: node_order.get(place_of(item, pod), 0)):
+            if not updates_pod(item, pod):
+                rollout.held.append(pod)
+            else:
+                (rollout.current if pod.key in up_to_date or pod.is_terminating else rollout.old).append(pod)
+        yield rollout
 
 
 def _owner_of_new_pods(owners: Owners, rollout: _RolloutState) -> RollingWorkload | ReplicaSet:
