@@ -14,6 +14,7 @@ from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
 from ..models.lifecycle.deletions import deleted_with_victims
 from ..models.lifecycle.owners import Owners, is_active, owner_key
+from ..models.lifecycle.pod_factory import PodFactory
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Sequence
@@ -57,17 +58,16 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
         if fall_back
         else "no move relies on fallbackCriteria"
     )
+    template_of = PodFactory(snapshot).template
     pods_by_assumption = {
         "new pods equal the old ones, as the input lacks their controller": (
-            pod
-            for pod in with_running_peer
-            if not owners.template(pod) and not owners.is_below_partition(pod)
+            pod for pod in with_running_peer if not template_of(pod) and not owners.is_below_partition(pod)
         ),
         "new pods below the partition equal the old ones": filter(
             owners.is_below_partition, with_running_peer
         ),
         "new pods get the current template plus earlier admission changes": filter(
-            owners.template, with_running_peer
+            template_of, with_running_peer
         ),
         "no admission webhook changes or rejects the new pods": without_running_peer,
         "the runtime has no overhead or node selector, as the input lacks its class": (
