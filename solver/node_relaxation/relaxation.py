@@ -74,7 +74,7 @@ _NEARLY_SOLVED: Final = 0.15
 _ITERATIONS_BEFORE_DIVE: Final = 12
 # The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
 _LAG: Final = 0.25
-_MAX_ITERATIONS: Final = 12
+_LAG_ITERATIONS: Final = 12
 # The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
 # better solution, the same style is repeated.
 _DIVES: Final = (
@@ -219,7 +219,7 @@ class NodeRelaxation:
 
     def lags_behind(self, given: Sequence[int], cost: int) -> bool:
         """Whether dives have narrowed a plan's gap so far that the bound may account for much of the rest."""
-        if not self.can_dive(given) or (search := self._searches[len(given)]).iterations >= _MAX_ITERATIONS:
+        if not self.can_dive(given) or (search := self._searches[len(given)]).iterations >= _LAG_ITERATIONS:
             return False
         master, bound = search.master, self.bound(given)
         return bool(search.dives) and master.objective + master.violation > bound + _LAG * (cost - bound)
