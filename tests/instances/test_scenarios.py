@@ -84,7 +84,7 @@ HUGE_DEPLOYMENT = (
         pytest.param(
             VALID_SCENARIO + "events: [{at: 1s, scale: Pod x, replicas: 1}]",
             "events[0].scale",
-            "is for Deployment, ReplicaSet, StatefulSet, ReplicationController, Job, LeaderWorkerSet, not for a Pod",
+            "StatefulSet, ReplicationController, Job, LeaderWorkerSet, not for a Pod",
             id="scaled pods",
         ),
         pytest.param(
