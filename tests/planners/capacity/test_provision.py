@@ -154,6 +154,36 @@ def test_cheapest_purchase_is_proven_optimal(objects, node_groups, expected, pri
     assert not answer.waiting
 
 
+LARGE = pod("y").label(app="y").req(cpu="3")
+
+
+@pytest.mark.parametrize(
+    "objects, expected",
+    [
+        pytest.param(
+            [ONE.anti("hostname", {"app": "y"}).times(5), LARGE.times(5)],
+            {"s": 1, "m": 6},
+            id="anti-affinity",
+        ),
+        pytest.param(
+            [ONE.req(cpu="2").affinity("hostname", {"app": "y"}).times(6), LARGE.times(2)],
+            {"l": 2},
+            id="affinity",
+        ),
+        pytest.param(
+            [node("n", cpu="1"), ONE.spread("hostname", select={"app": "x"}).times(12)],
+            {"s": 6},
+            id="spread",
+        ),
+    ],
+)
+def test_purchase_is_proven_under_rules_that_node_counts_cannot_express(objects, expected):
+    offers = groups(node_group("s", "2", 1), node_group("m", "4", 1.7), node_group("l", "8", 3.5))
+    answer = run_provision(cluster(*objects), offers)
+    assert {item.group: item.count for item in answer.purchase.bought} == expected
+    assert all(tier.proven for tier in answer.tiers)
+
+
 def test_zones_without_nodes_do_not_count_for_spread():
     """Both pods share a node in any one zone, because the zones that get no node are not domains."""
     answer = run_provision(cluster(spread().times(2)), groups(ZONES, {**LARGE, "max": 0}))
