@@ -40,6 +40,7 @@ _AT_UPPER: Final = -1
 _BASIC: Final = 0
 # Table entries that dynamic programming updates in one unit of work.
 _ENTRIES_PER_WORK: Final = 24
+_WORK_PER_ITEM: Final = 12  # to size and filter an item
 _TOO_MUCH_WORK: Final = 2**60
 
 
@@ -184,8 +185,8 @@ def linear_bound(m: MasterArrays, count: int) -> tuple[float, float]:
 
     A pattern's profit is its size plus its items' *reduced profits*, each a profit minus a size.
     """
-    reduced_profits = 0.0
-    capacity = 0.0
+    m.scalars[WORK] += _WORK_PER_ITEM * count
+    reduced_profits = capacity = 0.0
     for d in range(m.demand.shape[1]):
         capacity += surrogate_capacity_of(m, d)
     for item in range(count):
