@@ -41,6 +41,8 @@ _FIRST_SEARCH_WORK: Final = 500
 _MAX_SORTED: Final = 400
 # After the first search it keeps about this many or, at random, twice or four times as many.
 _SAMPLE_SIZE: Final = 32
+# The node types that the linear form compares for a new column, unless it needs a bound.
+_SAMPLED_NODES: Final = 16
 
 
 def _append_entry(m: MasterArrays, end: int, variable: int, n_pods: int) -> int:
@@ -178,15 +180,14 @@ def _price_pod(m: MasterArrays, variable: int, n_samples: int) -> None:
 
 
 def price_block(m: MasterArrays, block: int, work: int, needs_bound: bool) -> None:
-    """Add a block's best column if it beats `block_cost`.
+    """Add a block's best column if it beats `block_cost`. `work` limits the search of a knapsack.
 
-    With `needs_bound`, that cost becomes a lower bound. Otherwise only a sample is searched. `work` is a
-    knapsack's work limit, or in the linear form the size of the sample.
+    With `needs_bound`, that cost becomes a lower bound. Otherwise only a sample is searched.
     """
     if m.has_patterns:
         _price_node(m, block, work, needs_bound)
     else:
-        _price_pod(m, block, len(m.capacity) if needs_bound else work)
+        _price_pod(m, block, len(m.capacity) if needs_bound else _SAMPLED_NODES)
 
 
 def improve_block(m: MasterArrays, block: int, work: int) -> None:

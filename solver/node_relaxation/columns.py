@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
-from ..kernel.tables import concatenated_ranges, group_by
+from ..kernel.tables import concatenated_ranges
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
@@ -48,12 +48,6 @@ class Columns(NamedTuple):
         """Return columns of age 0. A single `weight` applies to all of them."""
         return cls(block, node_type, np.zeros(len(block)) + weight, np.zeros_like(block), length, pattern)
 
-    @classmethod
-    def none(cls) -> Columns:
-        """Return no columns."""
-        empty = np.zeros(0, dtype=np.int64)
-        return cls.of(empty, empty, 0, empty, np.zeros((0, 2), dtype=np.int64))
-
     def select(self, columns: Ints) -> Columns:
         """Return a copy of some columns, in the given order."""
         start = np.cumsum(self.length) - self.length
@@ -79,50 +73,7 @@ class Columns(NamedTuple):
         return column, first_row.astype(np.int64) + np.maximum(domain, 0), amounts
 
 
-def _count_pairs(major: Ints, minor: Ints, n_minor: int) -> tuple[Ints, Ints, Ints]:
+def distinct_pairs(major: Ints, minor: Ints, n_minor: int) -> tuple[Ints, Ints, Ints]:
     """Return the distinct pairs of two arrays in order, and how often each occurs; `minor < n_minor`."""
     codes, counts = np.unique(major * n_minor + minor, return_counts=True)
     return codes // n_minor, codes % n_minor, counts
-
-
-def node_patterns(program: Program, placements: Ints, evictions: Ints) -> Columns:
-    """Return a plan's pattern for each node.
-
-    `placements` has a pair (variable, node) for each new pod, and `evictions` a count for each victim class.
-    """
-    placed_variables, placed_nodes = placements.T
-    nodes, variables, counts = _count_pairs(placed_nodes, placed_variables, n_minor=len(program.upper))
-    victims = np.flatnonzero(evictions)
-    victim_variables = len(program.classes) + victims  # they follow the pending variables
-    # A node with victims is the only one of its type.
-    victim_nodes = program.first_node_of_type[program.node_type[victim_variables]]
-    entries = np.column_stack((np.append(variables, victim_variables), np.append(counts, evictions[victims])))
-    by_node = group_by(np.append(nodes, victim_nodes), entries, len(program.type_of_node))
-    return Columns.of(
-        block=program.type_of_node,
-        node_type=program.type_of_node,
-        weight=1,
-        length=np.diff(by_node.start),
-        pattern=by_node.values.astype(np.int64),
-    )
-
-
-def pod_columns(program: Program, placements: Ints, absent: Ints, optional: Ints) -> Columns:
-    """Return a plan in the linear form. `placements` has a pair (variable, node) for each new pod.
-
-    `absent` counts the pods without a node, by pending variable. The variables listed in `optional` get a
-    column for those pods too. That column uses no node, so its node type, 0, means nothing.
-    """
-    placed_variables, placed_nodes = placements.T
-    blocks, types, counts = _count_pairs(
-        placed_variables, program.type_of_node[placed_nodes], program.n_types
-    )
-    variables = np.append(blocks, program.first_absent + optional)
-    ones = np.ones_like(variables)
-    return Columns.of(
-        block=np.append(blocks, optional),
-        node_type=np.append(types, np.zeros_like(optional)),
-        weight=np.append(counts, absent[optional]),
-        length=ones,
-        pattern=np.column_stack((variables, ones)),
-    )

@@ -20,12 +20,13 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeVar
 
 import numpy as np
 
 from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
-from .master import DualBound, Master
+from .linear_master import LinearMaster
+from .pattern_master import PatternMaster
 from .program import build_program
 from .rounding import DiveResult, DiveStyle, counts_of, dive, from_counts, from_patterns
 
@@ -38,6 +39,9 @@ if TYPE_CHECKING:
     from ..deadline import Deadline
     from ..kernel.compiler import Kernel
     from ..kernel.tables import FloatMatrix
+    from .master import DualBound, Master
+
+_Form = TypeVar("_Form", LinearMaster, PatternMaster)
 
 # Iterations without progress after which the linear form hands over to patterns, and those stop.
 _PATIENCE: Final = 4
@@ -99,15 +103,15 @@ class _TierSearch:
         The best bound if all knapsacks were solved to optimality.
     """
 
-    linear: Master
-    patterns: Master | None = None
+    linear: LinearMaster
+    patterns: PatternMaster | None = None
     iterations: int = 0
     idle: int = 0
     dives: int = 0
     dived_at: int = 0
     estimate: float = -math.inf
     plateau: DiveResult | None = None  # a feasible result of the plan's cost, from which the next dive starts
-    for_dives: Master | None = None  # a copy of the pattern form, once that can guide dives
+    for_dives: PatternMaster | None = None  # a copy of the pattern form, once that can guide dives
 
     @property
     def master(self) -> Master:
@@ -188,7 +192,7 @@ class NodeRelaxation:
         search = self._search_of(tuple(given), start)
         while self.bound(given) < cost and not deadline.expired:
             if search.patterns is None and self._is_linear_form_done(search, cost):
-                search.patterns = self._new_master(given, start, patterns=True)
+                search.patterns = self._new_master(PatternMaster, given, start)
                 search.patterns.take_prices(search.linear)
                 search.iterations = 0
             elif search.patterns is not None and self._has_converged(search):
@@ -279,21 +283,18 @@ class NodeRelaxation:
             return False
         return count_pairs(self.program, self._searches[len(given)].linear.upper) <= MAX_PAIRS
 
-    def _new_master(self, given: Sequence[int], start: Assignment, *, patterns: bool) -> Master:
-        master = Master(
-            self.program, given, self._kernel, int(self._random.integers(2**32)), patterns=patterns
-        )
-        master.start_from(*counts_of(self.model, self.program, start))
-        return master
+    def _new_master(self, form: type[_Form], given: Sequence[int], start: Assignment) -> _Form:
+        seed = int(self._random.integers(2**32))
+        return form(self.program, given, self._kernel, seed, counts_of(self.model, self.program, start))
 
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
         """Return a tier's search. If the costs above have changed, its iterations and dives count from 0."""
         if not self.has_started(given):
-            linear = self._new_master(given, start, patterns=False)
+            linear = self._new_master(LinearMaster, given, start)
             # What is scarce for an open tier above is scarce here too, so its dual values are a good start.
             above = [k for k in tuple(self._capacity_prices) if k < len(given)]
             if scarce := [k for k in above if self.bound(given[:k]) < given[k]]:
-                linear.prices += self._searches[max(scarce)].linear.prices
+                linear.take_prices(self._searches[max(scarce)].linear)
             self._searches[len(given)] = _TierSearch(linear)
         search = self._searches[len(given)]
         if search.master.given != given:
@@ -320,7 +321,7 @@ class NodeRelaxation:
         """
         master = search.master
         linear_passes = _LINEAR_PASSES[: 1 + self.program.n_types // _TYPES_PER_PASS]
-        for sweeps in _PATTERN_PASSES if master.patterns else linear_passes:
+        for sweeps in _PATTERN_PASSES if master.has_patterns else linear_passes:
             master.solve_restricted(sweeps)
             master.improve_columns(_QUICK_EFFORT // 2, self._random, overrun)
         master.solve_restricted(_BOUNDING_SWEEPS)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..arrays.model import ArrayModel
     from ..deadline import Deadline
     from .columns import Columns
-    from .master import Master
+    from .pattern_master import PatternMaster
     from .program import Program
 
 # Rounds of column generation after a step of a dive.
@@ -78,7 +78,7 @@ def counts_of(model: ArrayModel, program: Program, assignment: Assignment) -> tu
 
 
 def dive(
-    master: Master,
+    master: PatternMaster,
     plan: Columns,
     cost: int,
     style: DiveStyle,
@@ -107,7 +107,7 @@ def dive(
 
 
 def _dive(
-    master: Master,
+    master: PatternMaster,
     unchanged: Columns,
     max_cost: int,
     step: float,
@@ -117,7 +117,7 @@ def _dive(
 ) -> DiveResult | None:
     """Fix the heaviest patterns step by step; give up if the cost plus half the violation exceeds `cutoff`.
 
-    Row t of the master is the cost of tier t, counted from 1. `Master.fix` subtracts what the fixed patterns
+    Row t of the master is the cost of tier t, counted from 1. Its `fix` subtracts what the fixed patterns
     use from `row_limits`, so those hold what is left for the free nodes. The row of the tier being solved
     starts with the limit 0, so its limit becomes minus the cost of the fixed patterns.
     """
@@ -150,8 +150,8 @@ def _dive(
 
 
 def _freed(
-    master: Master, plan: Columns, n_free: int, n_last: int, random: np.random.Generator
-) -> tuple[Master, Columns]:
+    master: PatternMaster, plan: Columns, n_free: int, n_last: int, random: np.random.Generator
+) -> tuple[PatternMaster, Columns]:
     """Return a copy of the master, and its fixed patterns: all but the last ones and some wasteful ones."""
     waste = np.maximum(master.reduced_costs(plan), 0)
     # Dividing by exponential variates and sorting draws a weighted sample without replacement.
@@ -166,7 +166,7 @@ def _freed(
     return master, unchanged
 
 
-def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
+def _heaviest(master: PatternMaster, count: int, random: np.random.Generator) -> Ints:
     """Choose up to `count` columns by weight, with repetition, that fit the master's rows together."""
     columns = master.columns
     copies = np.ceil(columns.weight - 1e-6).astype(np.int64) * (master.multiplicity[columns.block] > 0)
@@ -189,7 +189,7 @@ def _heaviest(master: Master, count: int, random: np.random.Generator) -> Ints:
     return np.array(chosen or order[:1], dtype=np.int64)  # at least one, so that the dive ends
 
 
-def from_patterns(model: ArrayModel, master: Master, columns: Columns, base: Assignment) -> Assignment:
+def from_patterns(model: ArrayModel, master: PatternMaster, columns: Columns, base: Assignment) -> Assignment:
     """Return the assignment of one pattern for each node. Pods of lower tiers keep their nodes in `base`."""
     program = master.program
     # Give the patterns of each node type to its nodes.

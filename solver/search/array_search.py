@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from functools import cached_property
+from operator import add, sub
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -209,18 +210,12 @@ class ArraySearch:
     def array_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
         """Convert the incumbent's costs of the first tiers to those of the array model."""
         assert self.local is not None
-        return tuple(
-            cost + ideal
-            for cost, ideal in zip(costs[: self.n_tiers], self.local.model.costs.ideal, strict=False)
-        )
+        return tuple(map(add, costs[: self.n_tiers], self.local.model.costs.ideal))
 
     def _plan_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
         """Convert costs of the array model to those of the incumbent."""
         assert self.local is not None
-        return tuple(
-            cost - ideal
-            for cost, ideal in zip(costs[: self.n_tiers], self.local.model.costs.ideal, strict=False)
-        )
+        return tuple(map(sub, costs[: self.n_tiers], self.local.model.costs.ideal))
 
     def _attach(self, local: LocalSearch) -> None:
         for name in self._state.names[: self.n_tiers]:
@@ -283,17 +278,10 @@ class ArraySearch:
             return
         state, model = self._state, self.local.model
         given = self.array_costs(costs)
-        above = [
-            (name, state.incumbent.value_of_cost(name, cost))
-            for name, cost in zip(state.names, costs, strict=False)
-        ]
         for k, name in enumerate(state.names[: self.n_tiers]):
-            state.add_bound(
-                name,
-                model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k])),
-                above[:k],
-                Source.NODE_RELAXATION,
-            )
+            value = model.costs.value_of_cost(k + 1, self.relaxation.bound(given[:k]))
+            bound = Bound(name, value, Source.NODE_RELAXATION, tuple(costs[:k]))
+            state.turn.bounds += state.incumbent.add_bound(bound)
 
     def commit_candidate(self) -> None:
         """Decode the best solution, if it beats the incumbent. `refresh_costs` reserves the time for that."""

@@ -17,7 +17,8 @@ from kubestow.solver.backends.cpsat import new_solver
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.integer_form import IntegerForm
-from kubestow.solver.node_relaxation.master import Master
+from kubestow.solver.node_relaxation.linear_master import LinearMaster
+from kubestow.solver.node_relaxation.pattern_master import PatternMaster
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.node_relaxation.rounding import counts_of
@@ -89,9 +90,8 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
     relaxation = NodeRelaxation(model, kernel, seed)
     for tier in bounded_tiers(model):
         for limits in limits_above(plans, tier, random):
-            for patterns in (False, True):
-                master = Master(program, limits, kernel, seed, patterns=patterns)
-                master.start_from(*counts_of(model, program, start))
+            for form in (LinearMaster, PatternMaster):
+                master = form(program, limits, kernel, seed, counts_of(model, program, start))
                 for _ in range(PRICING_ITERATIONS):
                     master.solve_restricted()
                     master.improve_columns(1_000, np.random.default_rng(seed), NEVER)

@@ -17,7 +17,7 @@ from support.sweeps import few_or_all
 from kubestow.solver.kernel import relaxation
 from kubestow.solver.kernel.master import variable_price
 from kubestow.solver.kernel.master_state import NEW_COLUMNS
-from kubestow.solver.node_relaxation.master import Master
+from kubestow.solver.node_relaxation.pattern_master import PatternMaster
 from kubestow.solver.node_relaxation.program import build_program
 
 CPU, MEMORY = 12, 12
@@ -37,7 +37,8 @@ def master_for_evictions(model, seed):
     """Return the master problem of the tier of evictions, which is the last but one."""
     # The master minimises the first tier whose cost is not given. These costs are too high to limit anything.
     costs_above = [100] * (len(model.costs.names) - 2)
-    return Master(build_program(model), costs_above, relaxation.run_task, seed, patterns=True)
+    empty_plan = np.zeros((0, 2), dtype=np.int64), np.zeros(0, dtype=np.int64)
+    return PatternMaster(build_program(model), costs_above, relaxation.run_task, seed, empty_plan)
 
 
 def set_class_prices(master, prices):

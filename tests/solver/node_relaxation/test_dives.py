@@ -15,10 +15,29 @@ from kubestow.solver.work import metering
 pytestmark = pytest.mark.slow
 
 
-def test_repairs_make_dives_feasible_and_never_worse(monkeypatch):
-    model = model_of(ks.generate("fleet", 0, nodes=100, shape="batch").snapshot)
+def engines(shape):
+    model = model_of(ks.generate("fleet", 0, nodes=100, shape=shape).snapshot)
     local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
-    relaxed = relaxation.NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+    return local, relaxation.NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
+
+
+def test_a_bound_lags_only_after_a_dive_and_close_to_the_plan():
+    local, relaxed = engines("batch")
+    with metering():
+        local.construct(None, Deadline.after(0.2))
+        costs, plan = local.best
+        given, poor_cost = costs[: np.flatnonzero(costs)[-1]], 10_000
+        while not relaxed.can_dive(given):  # the master is still far from its optimum then
+            relaxed.improve(given, poor_cost, plan, Deadline.after(1e-3), NEVER)
+        good_cost = relaxed.bound(given) + 1
+        assert not relaxed.lags_behind(given, good_cost)
+        relaxed.dive(given, poor_cost, plan, NEVER)
+    assert relaxed.lags_behind(given, good_cost)
+    assert not relaxed.lags_behind(given, poor_cost)
+
+
+def test_repairs_make_dives_feasible_and_never_worse(monkeypatch):
+    local, relaxed = engines("batch")
     starts = []
     monkeypatch.setattr(relaxation, "dive", lambda *arguments: starts.append(arguments[:4]))
     with metering():

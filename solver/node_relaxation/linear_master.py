@@ -1,0 +1,59 @@
+"""The linear form of the `Master`, which converges quickly, and is tight if pods are small."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from ..kernel.master_state import PATTERN_VARIABLE
+from .columns import Columns, distinct_pairs
+from .master import FEW_SWEEPS, Master
+
+if TYPE_CHECKING:
+    from ...framework.definitions.arrays import Ints
+    from ..kernel.tables import FloatMatrix
+
+
+class LinearMaster(Master):
+    """A block is a pod class, a column puts one of its pods on a node, and capacities are rows."""
+
+    has_patterns = False
+    _max_age = 0  # its columns are cheap to find again
+    _chunk = 16_384
+
+    def _start(self, placements: Ints, evictions: Ints, absent: Ints) -> tuple[Ints, Columns]:
+        """Give a column to each placement, and to the absent pods of a class; their node type is unused."""
+        program = self.program
+        placed, nodes = placements.T
+        self.free_values[self._n_pending : self._n_pending + len(evictions)] = evictions
+        blocks, types, counts = distinct_pairs(placed, program.type_of_node[nodes], program.n_types)
+        # The variables whose pods may stay absent in this tier, or do in the plan.
+        optional = np.flatnonzero((self.upper[program.first_absent :] > 0) | (absent > 0))
+        variables = np.append(blocks, program.first_absent + optional)
+        ones = np.ones_like(variables)
+        return self.upper[: self._n_pending].copy(), Columns.of(
+            block=np.append(blocks, optional),
+            node_type=np.append(types, np.zeros_like(optional)),
+            weight=np.append(counts, absent[optional]),
+            length=ones,
+            pattern=np.column_stack((variables, ones)),
+        )
+
+    def take_prices(self, above: LinearMaster) -> None:
+        """Start from the dual values of a higher tier."""
+        self._arrays.multiplier[:] += above.prices
+
+    def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:
+        """Also keep the columns of absent pods from ageing, because pricing cannot generate them."""
+        super().solve_restricted(sweeps)
+        self.columns.age[self.columns.pattern[:, PATTERN_VARIABLE] >= self.program.first_absent] = 0
+
+    def capacity_prices(self, dimensions: int) -> FloatMatrix:
+        """Return the dual values of the linear form's capacities, by node and array model dimension."""
+        program = self.program
+        by_type = self.prices[program.first_capacity_row :].reshape(-1, len(program.capacity)).T
+        prices = np.zeros((len(by_type), dimensions))
+        in_model = program.dimensions < dimensions  # the relaxation has extra ones for shared devices
+        prices[:, program.dimensions[in_model]] = by_type[:, in_model]
+        return prices[program.type_of_node]

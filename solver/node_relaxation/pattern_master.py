@@ -1,0 +1,172 @@
+"""The pattern form of the `Master`. Pricing solves each node's knapsack, so pods are indivisible.
+
+A *dive* (`rounding`) works on a copy, in which it fixes the patterns of more and more nodes.
+"""
+
+from __future__ import annotations
+
+import math
+from copy import copy
+from typing import TYPE_CHECKING, Any, Final
+
+import numpy as np
+
+from ..kernel.master_state import PATTERN_COUNT, PATTERN_VARIABLE
+from ..kernel.tables import group_by
+from .columns import Columns, distinct_pairs
+from .master import FEW_SWEEPS, MIN_VIOLATION_PRICE, Master, dot
+from .master_arrays import MAX_DUAL
+
+if TYPE_CHECKING:
+    from ...framework.definitions.arrays import Ints
+    from ..kernel.tables import FloatVector, Lists
+
+# The solution has stalled if its priced excess changes by a factor in this range, and slack offsets little of
+# it. All dual values then grow by the last factor.
+_STALLED_RANGE: Final = (0.8, 1.3)
+_MIN_NET_EXCESS: Final = 0.7
+_DUAL_GROWTH: Final = 1.2
+# A dive caps each dual value at this times (its value at the start + the largest dual value of a tier's row).
+_DIVE_DUAL: Final = 3.0
+# A row's use may exceed an integer by this much, and still be rounded down to it.
+_USAGE_TOLERANCE: Final = 0.1
+# The penalty of the augmented Lagrangian in a dive.
+_DIVE_PENALTY: Final = 0.8
+
+
+class PatternMaster(Master):
+    """A block is a node type, a column is one node's new pods and victims, and class sizes are rows."""
+
+    has_patterns = True
+    _max_age = 8
+    _chunk = 64
+    _is_diving = False
+
+    def _start(self, placements: Ints, evictions: Ints, absent: Ints) -> tuple[Ints, Columns]:
+        """Give a column to each node. The absent pods are free variables."""
+        self.free_values[self.program.first_absent :] = absent * self.absence_has_cost
+        return np.diff(self.program.nodes_by_type.start), self.patterns_of(placements, evictions)
+
+    def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
+        """Return the pattern of each node, from a plan's `Counts`."""
+        program, types = self.program, self.program.type_of_node
+        placements, evictions = self._relevant(placements, evictions)
+        placed, placed_nodes = placements.T
+        nodes, variables, counts = distinct_pairs(placed_nodes, placed, n_minor=len(program.upper))
+        evicted = np.flatnonzero(evictions)
+        victims = self._n_pending + evicted  # their variables follow the pending ones
+        # A node with victims is the only one of its type.
+        victim_nodes = program.first_node_of_type[program.node_type[victims]]
+        entries = np.column_stack((np.append(variables, victims), np.append(counts, evictions[evicted])))
+        start, pattern = group_by(np.append(nodes, victim_nodes), entries, len(types))
+        return Columns.of(types, types, weight=1, length=np.diff(start), pattern=pattern.astype(np.int64))
+
+    def take_prices(self, linear: Master) -> None:
+        """Start the pattern form from the dual values of the linear form, which give at least its bound.
+
+        The linear form's block of a class is the pattern form's row of that class, so the block's cost is the
+        row's dual value.
+        """
+        program = self.program
+        self.prices[: program.first_class_row] = linear.prices[: program.first_class_row]
+        values = np.clip(linear.block_costs, 0, MAX_DUAL) * self.absence_has_cost * (linear.multiplicity > 0)
+        self.prices[program.first_class_row : program.first_capacity_row] = values
+        self._arrays.multiplier[:] = self.prices
+
+    def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:
+        """Also raise all dual values if the solution has stalled."""
+        previous_slack, m = self._slack, self._arrays
+        super().solve_restricted(sweeps)
+        if not self._is_diving and self._has_stalled(previous_slack):
+            m.multiplier[:] = np.minimum(_DUAL_GROWTH * m.multiplier, m.max_dual)
+            m.multiplier[self.tier] = 1
+
+    def _has_stalled(self, previous_slack: FloatVector) -> bool:
+        """Whether the solution stays slightly infeasible, because all dual values are too low.
+
+        That happens if a tier above has hardly any slack. Small violations would raise them very slowly.
+        """
+        excess, before = (s[self.tier] - dot(self.prices, s) for s in (self._slack, previous_slack))
+        low, high = _STALLED_RANGE
+        is_violated = excess > _MIN_NET_EXCESS * self.violation + MIN_VIOLATION_PRICE
+        return bool(is_violated and low * before < excess < high * before)
+
+    def reduced_costs(self, columns: Columns) -> FloatVector:
+        """Return how much more some columns cost than the best known ones of their blocks."""
+        best = np.full(len(self.multiplicity), math.inf)
+        np.minimum.at(best, self.columns.block, self._column_costs(self.columns))
+        return np.asarray(self._column_costs(columns) - best[columns.block])
+
+    def _column_costs(self, columns: Columns) -> FloatVector:
+        """Return the cost of each column at the latest dual values."""
+        column, rows, amounts = columns.entries(self.program)
+        return np.asarray(np.bincount(column, self.prices[rows] * amounts, len(columns.block)), dtype=float)
+
+    def copy(self) -> PatternMaster:
+        """Return a master that shares only the program with this one, so that another thread can use it."""
+        other = copy(self)
+        other.row_limits, other.multiplicity = self.row_limits.copy(), self.multiplicity.copy()
+        other.columns = self.columns.select(np.arange(len(self.columns.block)))
+        own: dict[str, Any] = {
+            name: array.copy()
+            for name, array in self._arrays._asdict().items()
+            if isinstance(array, np.ndarray) and array is not getattr(self.program, name, None)
+        }
+        other._arrays = m = self._arrays._replace(**own)  # noqa: SLF001
+        other.upper, other.prices, other.free_values = m.upper, m.price, m.value
+        return other
+
+    def start_dive(self, columns: Columns) -> None:
+        """Add columns, and cap the dual values, so that a dive may exceed any row at a high price."""
+        self.columns, self._is_diving, self._penalty = self.columns.joined(columns), True, _DIVE_PENALTY
+        cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
+        np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
+
+    def usage(self) -> tuple[Lists, Ints]:
+        """Return each column's positive entries as (row, amount), and the amount available in each row.
+
+        A dive uses them to fix only columns that fit together. The available amount is the columns' use in
+        the latest solution plus the slack, or the row's limit if that is more. For a class's row it is the
+        number of its pods.
+        """
+        m, program, columns = self._arrays, self.program, self.columns
+        classes = slice(program.first_class_row, program.first_capacity_row)
+        end = m.entry_start[-1]
+        column = np.repeat(np.arange(len(columns.block)), np.diff(m.entry_start))
+        rows = m.entry_row[:end]
+        # Class rows count placed pods negatively.
+        amounts = np.where(rows < classes.start, m.entry_value[:end], -m.entry_value[:end])
+        # The entries by which a column uses up something that other columns need too.
+        taken = (amounts > 0) & (rows >= self._first_coupling_row)
+        available = np.bincount(rows[taken], (amounts * columns.weight[column])[taken], len(self.row_limits))
+        available = np.ceil(np.maximum(available + self._slack, self.row_limits) - _USAGE_TOLERANCE).astype(
+            np.int64
+        )
+        available[classes] = self.upper[: self._n_pending]
+        entries = np.column_stack((rows, amounts.astype(np.int64)))[taken]
+        return group_by(column[taken], entries, len(columns.block)), available
+
+    def fix(self, fixed: Columns) -> None:
+        """Give one node to each of some patterns, and take their pods out of the other columns.
+
+        What they use of each row, their cost in the tiers included, is subtracted from `row_limits`.
+        """
+        _, rows, amounts = fixed.entries(self.program)
+        self.row_limits -= np.bincount(rows, amounts, len(self.row_limits))
+        self.multiplicity -= np.bincount(fixed.block, minlength=len(self.multiplicity))
+        variables, counts = fixed.pattern[fixed.pattern[:, PATTERN_VARIABLE] < self._n_pending].T
+        np.subtract.at(self.upper, variables, counts)
+        np.maximum(self.upper, 0, out=self.upper)
+        complete = self.program.first_absent + np.flatnonzero(self.upper[: self._n_pending] == 0)
+        self.upper[complete] = self.free_values[complete] = 0  # these classes have no absent pod
+        free = self._arrays.free_variables
+        self._arrays = self._arrays._replace(free_variables=free[self.upper[free] > 0])
+        # Rescale the weights of each block to its remaining nodes. A dive takes 1 off the weight of each
+        # pattern that it fixes, so some may be negative.
+        weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern
+        np.maximum(weight, 1e-9, out=weight, where=weight < 0)
+        totals = np.bincount(block, weight, len(self.multiplicity))
+        weight *= (self.multiplicity / np.maximum(totals, 1e-200))[block]
+        np.minimum(
+            pattern[:, PATTERN_COUNT], self.upper[pattern[:, PATTERN_VARIABLE]], out=pattern[:, PATTERN_COUNT]
+        )
