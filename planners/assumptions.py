@@ -15,6 +15,8 @@ from ..models.lifecycle.daemons import is_daemon
 from ..models.lifecycle.deletions import deleted_with_victims
 from ..models.lifecycle.owners import Owners, is_active, owner_key
 from ..models.lifecycle.pod_factory import PodFactory
+from ..models.lifecycle.revisions import could_come_from
+from ..models.plan_model import VerdictCondition
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Sequence
@@ -77,6 +79,30 @@ def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = Tr
     }
     for text, subjects in pods_by_assumption.items():
         yield from assumption_about(text, workloads_of(subjects))
+
+
+def template_conditions(
+    snapshot: Snapshot, keys: Container[str] | None = None
+) -> tuple[VerdictCondition, ...]:
+    """Return a condition if the replacements of these pods, by default the bound ones, are a guess.
+
+    A Deployment stands in for a missing ReplicaSet. If none of its pods matches its template, they may be of
+    an earlier revision, or have been changed by a webhook or a resize. Only the ReplicaSet shows which.
+    """
+    factory = PodFactory(snapshot)
+    guessed = tuple(
+        pod.key
+        for pod in snapshot.pods
+        if (pod.spec.node_name if keys is None else pod.key in keys)
+        and is_active(pod)
+        and factory.owners.lacks_replica_set(pod)
+        and (template := factory.template(pod))
+        and not could_come_from(pod, template)
+    )
+    cause = (
+        "a missing ReplicaSet may have an older template than its Deployment; add replicasets to the input"
+    )
+    return (VerdictCondition(cause=cause, pods=guessed),) if guessed else ()
 
 
 def of_new_nodes(snapshot: Snapshot) -> Iterator[str]:

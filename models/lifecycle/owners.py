@@ -170,6 +170,11 @@ class Owners:
         selector = owner.spec.selector if isinstance(owner, Deployment) else None
         return owner if selector is None or selector.matches(pod.metadata.labels) else None
 
+    def lacks_replica_set(self, pod: Pod) -> bool:
+        """Whether a pod's controller is a ReplicaSet that is not in the input."""
+        key = owner_key(pod)
+        return key[0] == "ReplicaSet" and key not in self.workloads
+
     def chain(self, item: KubeObject) -> list[PodOwner]:
         """Return the known workloads above an object, nearest first."""
         chain: list[PodOwner] = []

@@ -159,9 +159,9 @@ class PodFactory:
 
     def template(self, pod: Pod) -> PodTemplateSpec | None:
         """Return the template of a pod's replacement, if known. A missing ReplicaSet keeps its own."""
-        template, key = self.owners.template(pod), owner_key(pod)
-        if template and key[0] == "ReplicaSet" and key not in self.owners.workloads:
-            return self._replica_set_templates.get(key, template)
+        template = self.owners.template(pod)
+        if template and self.owners.lacks_replica_set(pod):
+            return self._replica_set_templates.get(owner_key(pod), template)
         return template
 
     def with_admission_changes(self, pod: Pod, sibling: Pod | None = None) -> Pod:

@@ -19,11 +19,19 @@ from .surplus import creation_time, ordinal_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from ..kubernetes.affinity import PodAffinityTerm
     from ..kubernetes.meta import KubeObject
-    from ..kubernetes.pod import Container, Pod, PodTemplateSpec
+    from ..kubernetes.pod import (
+        Container,
+        Pod,
+        PodTemplateSpec,
+        ResourceRequirements,
+        TopologySpreadConstraint,
+    )
     from .owners import Owners
 
 _REVISION_HASH: Final = "controller-revision-hash"
+_KEPT_IF_SET: Final = ("priority_class_name", "runtime_class_name", "node_name", "host_network")
 
 
 def revision_of(pod: Pod) -> tuple[str, str]:
@@ -48,7 +56,7 @@ def up_to_date_pods(owners: Owners, template: PodTemplateSpec, pods: Sequence[Po
     def matches(pod: Pod) -> bool:
         if isinstance(owners.of(pod), ReplicaSet):
             return not _records_other_template(owners, pod, template)
-        return _could_come_from(pod, template)
+        return could_come_from(pod, template)
 
     matching = list(filter(matches, pods))
     owner, newest = revision_of(max(matching, key=recency)) if matching else ("", "")
@@ -149,7 +157,7 @@ def template_below_partition(owners: Owners, item: StatefulSet, pods: Iterable[P
 def _template_like(sibling: Pod | None, item: RollingWorkload) -> PodTemplateSpec:
     """Return a workload's template, or that of an earlier revision if one of its pods shows one."""
     template = item.spec.template
-    if sibling is None or _could_come_from(sibling, template):
+    if sibling is None or could_come_from(sibling, template):
         return template
     spec = with_spec(sibling, node_name=None, volumes=template.spec.volumes).spec  # its claims are its own
     annotations = {key: text for key, text in template.metadata.annotations.items() if key != RESTARTED_AT}
@@ -181,7 +189,7 @@ def rolled_back_pods(
     outdated = [
         pod
         for pod in pods
-        if isinstance(owners.of(pod), ReplicaSet) or (current and not _could_come_from(pod, before))
+        if isinstance(owners.of(pod), ReplicaSet) or (current and not could_come_from(pod, before))
     ]
     return up_to_date_pods(owners, after, outdated) if before != after else []
 
@@ -196,13 +204,14 @@ def equal_templates(first: PodTemplateSpec, second: PodTemplateSpec, hash_label:
     )
 
 
-def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
+def could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
     """Whether a pod has everything that a template states; admission may have added more."""
     spec, expected = pod.spec, template.spec
     containers = {item.name: item for item in (*spec.containers, *spec.init_containers)}
     resized = VPA_UPDATES in pod.metadata.annotations
-    # The DaemonSet controller rewrites node affinity, and admission merges matchLabelKeys into selectors.
+    # The DaemonSet controller rewrites node affinity.
     node_affinity = None if is_daemon(pod) or not expected.affinity else expected.affinity.node_affinity
+    volumes = expected.volumes if owner_key(pod)[0] == "ReplicaSet" else ()  # a StatefulSet overrides some
     return (
         all(
             item.name in containers and _same_container(containers[item.name], item, resized=resized)
@@ -212,7 +221,11 @@ def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
         and template.metadata.labels.items() <= pod.metadata.labels.items()
         and expected.node_selector.items() <= spec.node_selector.items()
         and {item.key for item in expected.tolerations} <= {item.key for item in spec.tolerations}
-        and expected.priority_class_name in (None, "", spec.priority_class_name)
+        and all(getattr(expected, name) in (None, "", False, getattr(spec, name)) for name in _KEPT_IF_SET)
+        and expected.scheduler_name in ("default-scheduler", spec.scheduler_name)
+        and (resized or _has_amounts(spec.resources, expected.resources))
+        and all(claim in spec.resource_claims for claim in expected.resource_claims)
+        and all(volume in spec.volumes for volume in volumes)
         and node_affinity in (None, spec.affinity and spec.affinity.node_affinity)
         and _pod_rules(template) <= _pod_rules(pod)
     )
@@ -221,22 +234,33 @@ def _could_come_from(pod: Pod, template: PodTemplateSpec) -> bool:
 def _same_container(actual: Container, expected: Container, *, resized: bool) -> bool:
     # A webhook may point an image to a mirror.
     images = {(item.image or "").rpartition("/")[2] for item in (actual, expected)}
-    if len(images) > 1:
+    if len(images) > 1 or any(port.host_port and port not in actual.ports for port in expected.ports):
         return False
-    return resized or (
-        expected.resources.requests.items() <= actual.resources.requests.items()
-        and expected.resources.limits.items() <= actual.resources.limits.items()
+    return resized or _has_amounts(actual.resources, expected.resources)
+
+
+def _has_amounts(actual: ResourceRequirements | None, expected: ResourceRequirements | None) -> bool:
+    return expected is None or (
+        actual is not None
+        and expected.requests.items() <= actual.requests.items()
+        and expected.limits.items() <= actual.limits.items()
     )
 
 
 def _pod_rules(item: Pod | PodTemplateSpec) -> set[tuple[object, ...]]:
-    """Return a pod's spread constraints and required pod affinity terms, without their selectors."""
-    rules: set[tuple[object, ...]] = {
-        (rule.topology_key, rule.max_skew, rule.when_unsatisfiable)
-        for rule in item.spec.topology_spread_constraints
+    """Return a pod's spread constraints and required pod affinity terms, as before admission."""
+    rules: dict[str, Iterable[TopologySpreadConstraint | PodAffinityTerm]] = {
+        "spread": item.spec.topology_spread_constraints
     }
     if affinity := item.spec.affinity:
         for kind, terms in (("affinity", affinity.pod_affinity), ("anti", affinity.pod_anti_affinity)):
-            if terms:
-                rules.update((term.topology_key, kind) for term in terms.required)
-    return rules
+            rules[kind] = terms.required if terms else ()
+    return {(kind, *_submitted_rule(rule)) for kind, each in rules.items() for rule in each}
+
+
+def _submitted_rule(rule: TopologySpreadConstraint | PodAffinityTerm) -> tuple[object, ...]:
+    """Return a key of a rule, without the label keys that admission merges into its selector."""
+    merged = (*rule.match_label_keys, *getattr(rule, "mismatch_label_keys", ()))
+    requirements = rule.label_selector.compiled.requirements if rule.label_selector else ()
+    submitted = frozenset(item for item in requirements if item.key not in merged)
+    return rule.model_dump_json(exclude={"label_selector"}), submitted

@@ -34,7 +34,7 @@ from ...models.results.what_if import (
 from ...models.tiers import importance, in_order
 from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
-from ..assumptions import of_changes, victim_notes
+from ..assumptions import of_changes, template_conditions, victim_notes
 from .rollouts import with_rollouts
 
 if TYPE_CHECKING:
@@ -115,7 +115,14 @@ def what_if(
         if not is_interrupt(error):
             raise
         interrupted = True
-    return WhatIf(instance=snapshot.name, before=before, scenarios=tuple(results), interrupted=interrupted)
+    conditions = template_conditions(snapshot, {item.pod for each in results for item in each.made_again})
+    return WhatIf(
+        instance=snapshot.name,
+        before=before,
+        scenarios=tuple(results),
+        interrupted=interrupted,
+        conditions=conditions,
+    )
 
 
 def _solve_scenario(

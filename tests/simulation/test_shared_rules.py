@@ -5,10 +5,11 @@ import pstats
 from dataclasses import replace
 
 import pytest
-from support.builders.lifecycle import ZONE, cluster, with_metadata
+from support.builders.lifecycle import EPHEMERAL, ZONE, cluster, offer, offers, spread, with_metadata
 from support.builders.what_if import budget, changed, node, pod, workload
 from support.runners.simulation import Run
 
+import kubestow as ks
 from kubestow.instances.what_if.rollouts import with_started_rollouts
 from kubestow.models.inputs.scenario import SECOND, Drain, Put, Scale, Scenario, TimedEvent, Zone
 from kubestow.models.kubernetes.annotations import REVISION
@@ -96,6 +97,41 @@ def test_missing_replica_set_recreates_its_own_pods(state):
     for old in snapshot.pods:
         spec = PodFactory(snapshot).replacement(old).spec
         assert (spec.containers, spec.node_selector) == (old.spec.containers, old.spec.node_selector)
+
+
+def asks_for_replica_sets(advice):
+    return any("add replicasets" in item.cause for item in advice.answer.conditions)
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [{"nodeSelector": {ZONE: "x"}}, {"nodeName": "b"}, EPHEMERAL, {"resources": {"requests": {"cpu": "99"}}}],
+    ids=lambda edit: next(iter(edit)),
+)
+def test_drain_is_conditional_if_no_pod_has_the_deployments_template(edit):
+    objects = [*NODES, workload("Deployment", "web", template=edit), revision("old")]
+    advice = ks.drain(cluster(*objects), ["a"], workers=1)
+    assert (advice.answer.verdict, asks_for_replica_sets(advice)) == ("impossible", True)
+    old_set = workload("ReplicaSet", "web-old", owner="Deployment/web")
+    for other, verdict in ((old_set, "possible"), (pod("bare", "a"), "impossible")):
+        answer = ks.drain(cluster(*objects, other), ["a"], workers=1).answer
+        assert (answer.verdict, answer.conditions) == (verdict, ())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("edit", [{}, {"minDomains": 2}])
+def test_answers_that_replace_a_pod_from_a_guessed_template_are_conditional(edit):
+    keys = {"matchLabelKeys": ["pod-template-hash"]}
+    item = workload("Deployment", "web", template=spread(ZONE, **keys, **edit))
+    snapshot = cluster(*NODES, item, revision("old", **spread(ZONE, **keys)), pod("big", cpu="99"))
+    for advice in (
+        ks.drain(snapshot, ["a"], workers=1),
+        ks.rebalance(snapshot, "free-nodes", workers=1),
+        ks.consolidate(snapshot, offers(offer("x")), workers=1),
+        ks.suggest(snapshot, "big", workers=1),
+        ks.what_if(snapshot, {"changes": [{"remove": "a"}]}, workers=1),
+    ):
+        assert asks_for_replica_sets(advice) == bool(edit)
 
 
 def test_missing_replica_set_adopts_a_pod_with_its_hash():

@@ -24,7 +24,7 @@ from ....models.results.consolidation import Consolidation, ConsolidationPlan, R
 from ....models.results.rebalance import Protected, Unmovable
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
-from ...assumptions import purchase_assumptions
+from ...assumptions import purchase_assumptions, template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...disruption.moves.assumptions import move_assumptions
 from ...disruption.rebalance.decoding import in_batches, outcome_of
@@ -124,7 +124,7 @@ def consolidate(
         snapshot, move_round, plan.tiers, None if search_state.interrupted else solve_variant, options, start
     )
     answer = Consolidation(
-        conditions=conditions,
+        conditions=(*conditions, *template_conditions(snapshot)),
         instance=snapshot.name,
         status="OPTIMAL" if all(tier.proven for tier in plan.tiers) else "FEASIBLE",
         price_now=request.current_price / PRICE_SCALE,

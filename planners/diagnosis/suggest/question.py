@@ -29,7 +29,7 @@ from ....models.results.suggest import SuggestDocument, SuggestedStep, Suggestio
 from ....solver.api import solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
-from ...assumptions import of_suggestions, victim_note, victim_notes
+from ...assumptions import of_suggestions, template_conditions, victim_note, victim_notes
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
 from ..why.subjects import cause_of, find_subject, group_subject, pod_subject
@@ -149,7 +149,10 @@ def suggest(
                 notes += victim_note(snapshot, evicted, f"suggestion {k + 1} for {question.subject.name}")
     return SuggestDocument(
         notes=tuple(notes),
-        conditions=conditions_of(snapshot, (), (pod for pod in snapshot.pods if pod.key in victims)),
+        conditions=(
+            *conditions_of(snapshot, (), (pod for pod in snapshot.pods if pod.key in victims)),
+            *(template_conditions(snapshot) if largest_first else ()),  # a step may move any pod
+        ),
         instance=snapshot.name,
         status=before.plan.status,
         others_may_wait=options.others_may_wait,

@@ -6,7 +6,7 @@ One that may fail without any action by the user is also a *condition*, which th
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.eviction_budgets import budgets_covering, possible_gains
 from ....framework.rules.protection import protected_nodes
@@ -16,7 +16,7 @@ from ....models.lifecycle.operator_budgets import budget_opening_controller
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.unreplaced import unready_predecessors
 from ....models.plan_model import VerdictCondition
-from ...assumptions import assumption_about, of_new_pods, workloads_of
+from ...assumptions import assumption_about, of_new_pods, template_conditions, workloads_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -25,6 +25,9 @@ if TYPE_CHECKING:
     from ....models.results.drain import Obstacle
     from ....models.snapshot import Snapshot
     from .task import DrainTask
+
+# The reasons for which a pod is unmovable that depend on its template.
+_TEMPLATE_REASONS: Final = ("names-node", "not-admitted", "other-scheduler")
 
 
 def move_assumptions(
@@ -141,20 +144,29 @@ def operator_condition(obstacle: Obstacle) -> VerdictCondition:
     return VerdictCondition(cause=cause, pods=obstacle.pods)
 
 
-def drain_conditions(task: DrainTask, obstacles: Sequence[Obstacle]) -> tuple[VerdictCondition, ...]:
-    """Return the changes in PDBs that may lift a drain's obstacles; nothing if a proof holds regardless."""
+def drain_conditions(
+    snapshot: Snapshot, task: DrainTask, obstacles: Sequence[Obstacle]
+) -> tuple[VerdictCondition, ...]:
+    """Return the PDBs and templates that may change a drain's verdict; none if a proof holds regardless."""
+    pods, reasons = task.move_cluster.cluster.pods, task.move_cluster.movable.unmovable_reasons
+    kept_by_template = {pods[i].key for i, reason in reasons.items() if reason in _TEMPLATE_REASONS}
+    of_moves = template_conditions(snapshot, {pods[i].key for i in task.pods})
     if not obstacles:
-        return ()
+        return of_moves
+    of_unmovable = template_conditions(snapshot, kept_by_template) if kept_by_template else ()
     by_operator = {each.budget: operator_condition(each) for each in obstacles if each.operator}
     extra = _disruptions_once_ready(task)
 
     def conditions(obstacle: Obstacle) -> list[VerdictCondition]:
         if obstacle.budget in by_operator:
             return [by_operator[obstacle.budget]]
-        return [
+        if obstacle.kind == "unmovable":
+            return [item for item in of_unmovable if set(obstacle.pods) <= set(item.pods)]
+        of_budgets = [
             VerdictCondition(cause=f"more pods of PDB {key} may become ready", pods=obstacle.pods)
             for key in _budgets_that_may_lift(obstacle, extra)
         ]
+        return of_budgets if obstacle.kind == "budget" else [*of_budgets, *of_moves]
 
     by_proof = [conditions(each) for each in obstacles if each.kind != "room"]
     # The capacity obstacles form one proof: a rolling drain can begin if any one of them is lifted.

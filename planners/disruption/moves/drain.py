@@ -132,7 +132,7 @@ def drain(
         steps=steps_of(task.move_cluster.cluster, changes),
         staying=staying,
         obstacles=drain_search.obstacles,
-        conditions=drain_conditions(task, obstacles),
+        conditions=drain_conditions(snapshot, task, obstacles),
         once_open=once_open,
         uncordoned=tuple(map(task.name, sorted(task.initially_cordoned)))
         if drain_search.changes is not None

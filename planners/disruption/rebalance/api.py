@@ -21,6 +21,7 @@ from ....solver.options import SolveOptions
 from ....solver.plans.bound import tiers_of
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ....solver.plans.outcome import Outcome
+from ...assumptions import template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...interruption import Interruption
 from ..moves.assumptions import move_assumptions
@@ -127,6 +128,7 @@ def rebalance(
     conditions, second_search_interrupted = operator_conditions(
         snapshot, round_, answer.optimal.tiers, solve_again, options, start
     )
+    conditions += template_conditions(snapshot)
     if not (interrupted or second_search_interrupted or request.goal in ("pack", "spread")):
         answer = with_certificates(answer, snapshot, round_.premises, answer.movable, options.time_limit)
     seconds = round(waited + monotonic() - start, 3)
