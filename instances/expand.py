@@ -24,7 +24,7 @@ from ..models.kubernetes.features import FeatureGates
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
-from ..models.lifecycle.adoption import Adopters
+from ..models.lifecycle.adoption import adopted_pods
 from ..models.lifecycle.missing_claims import pods_lacking_claims
 from ..models.lifecycle.owners import (
     OWNER_MODELS,
@@ -135,11 +135,8 @@ class Expander:
         self._replica_sets = owners.dependents(
             item for item in owners.workloads.values() if isinstance(item, ReplicaSet)
         )
-        self.pods = owners.dependents(pods)
-        if any(pod.metadata.controller is None for pod in pods):
-            deployments = (item for item in owners.workloads.values() if isinstance(item, Deployment))
-            sets = [each for item in deployments for each in self.replica_sets(item)]
-            self.pods = owners.dependents(map(Adopters(owners, sets).adopted, pods))
+        adopted = adopted_pods(owners, pods)
+        self.pods = owners.dependents(adopted.get(pod.key, pod) for pod in pods)
 
     def replica_sets(self, item: Deployment) -> list[ReplicaSet]:
         """Return a Deployment's ReplicaSets, including those that only its pods name."""

@@ -21,6 +21,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup, PriorityClass
 from ..models.kubernetes.snapshot_info import SnapshotInfo
+from ..models.lifecycle.adoption import adopted_pods
 from ..models.lifecycle.missing_claims import with_missing_claims
 from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.memory import bulk_allocation
@@ -29,7 +30,7 @@ from ..models.snapshot import OBJECT_FIELDS, Snapshot
 from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_notes
 from .gangs.translate import translated
 from .parsing.files import read_files
-from .parsing.objects import PROGRESS_INTERVAL, Objects
+from .parsing.objects import PROGRESS_INTERVAL, Objects, first_few
 
 
 def load_snapshot(
@@ -135,7 +136,11 @@ def _assemble(
         now = now.replace(tzinfo=UTC)
     classes = PriorityClasses(objects.of(PriorityClass))
     objects.admit_pods(classes)
-    pods = objects.of(Pod)
+    pods, owners = objects.of(Pod), owners_among(objects)
+    # A pending pod stays as kube-scheduler sees it now: an owner would change its default spreading.
+    adopted = {key: pod for key, pod in adopted_pods(owners, pods).items() if pod.spec.node_name}
+    if adopted:
+        pods = tuple(adopted.get(pod.key, pod) for pod in pods)
     release, release_note = detect_release(
         (info.server_version for info in objects.of(SnapshotInfo)),
         (node.status.node_info.kubelet_version for node in objects.of(Node) if node.status.node_info),
@@ -143,7 +148,7 @@ def _assemble(
     stored: dict[str, Any] = {field: objects.of(model) for model, field in OBJECT_FIELDS.items()}
     stored.update(
         pods=pods,
-        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, owners_among(objects), now),
+        pod_disruption_budgets=fill_status(objects.of(PodDisruptionBudget), pods, owners, now),
         pod_groups=tuple(admit(group, classes, file) for file, group in objects.with_files(PodGroup)),
         composite_pod_groups=tuple(
             admit(group, classes, file) for file, group in objects.with_files(CompositePodGroup)
@@ -159,6 +164,7 @@ def _assemble(
         ignored=dict(objects.ignored),
         notes=(
             *objects.notes(),
+            *([f"workloads adopt these bare pods: {first_few(list(adopted))}"] if adopted else ()),
             *(note for info in objects.of(SnapshotInfo) for note in info.notes),
         ),
         **stored,

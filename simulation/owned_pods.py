@@ -56,6 +56,7 @@ class OwnedPods:
         # For each workload: the template spec and the factory of its last pod, and that pod.
         self._template_pods: dict[WorkloadKey, tuple[PodSpec, PodFactory, Pod]] = {}
         self._adopters = Adopters(world.owners)
+        self._bare: dict[str, None] = {}  # the keys of the pods without a controller, as an ordered set
         # Bare pods are ignored until there is a workload that may adopt them.
         self._pod_subscription = world.listeners.add(self._pod_changed, "Pod", asleep=True)
         world.listeners.add(self._workload_changed, *OWNER_MODELS)
@@ -63,16 +64,27 @@ class OwnedPods:
     def _workload_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         if not (old and new) and isinstance(item := old or new, PodOwner) and self._adopters.selector(item):
             self._adopters = Adopters(self._world.owners)
-            self._world.listeners.wake(self._pod_subscription)
-            self._world.agenda.once(self._adopt_all, rank=EARLY)  # before the workload creates pods
+            self._world.agenda.once(self._adopt_bare_pods, rank=EARLY)  # before the workload creates pods
 
     def _pod_changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
-        has_new_labels = new is not None and (old is None or old.metadata.labels != new.metadata.labels)
-        if has_new_labels and isinstance(new, Pod) and self._adopters.adopted(new) is not new:
-            self._world.agenda.once(self._adopt_all, rank=EARLY)
+        if isinstance(new, Pod) and new.metadata.controller is None:
+            self._bare[new.key] = None
+            has_new_labels = old is None or old.metadata.labels != new.metadata.labels
+            if has_new_labels and self._adopters.adopted(new) is not new:
+                self._world.agenda.after(0, self._adopt, EARLY, [new.key])
+        elif old is not None:
+            self._bare.pop(old.key, None)
 
-    def _adopt_all(self) -> None:
-        for pod in self._world.objects.all(Pod):
+    def _adopt_bare_pods(self) -> None:
+        if self._pod_subscription.asleep:
+            self._world.listeners.wake(self._pod_subscription)
+            self._bare = {
+                pod.key: None for pod in self._world.objects.all(Pod) if not pod.metadata.controller
+            }
+        self._adopt(list(self._bare))
+
+    def _adopt(self, keys: list[str]) -> None:
+        for pod in filter(None, map(self._world.pod, keys)):
             if (adopted := self._adopters.adopted(pod)) is not pod:
                 self._world.change(pod, adopted)
 

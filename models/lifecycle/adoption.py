@@ -5,14 +5,15 @@ A Job selects its own uid, and a Deployment adopts only through its ReplicaSets,
 Source: kubernetes pkg/controller/controller_ref_manager.go.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 
 from ..kubernetes.controllers import Deployment, Job, StatefulSet
 from ..kubernetes.label_index import SelectorIndex
 from ..kubernetes.label_selectors import CompiledSelector, LabelSelector
 from ..kubernetes.pod import Pod
-from .owners import Owners, PodOwner, is_active, owned_by, with_metadata
+from .owners import Owners, PodOwner, is_active, is_built_in, owned_by, with_metadata
+from .revisions import missing_replica_sets
 from .surplus import ordinal_of
 
 
@@ -33,6 +34,8 @@ class Adopters:
         """Return the selector of the pods that a workload adopts; None if it adopts none."""
         if isinstance(item, Job | Deployment) or item.metadata.deletion_timestamp or not item.spec.template:
             return None
+        if not is_built_in(item):  # its selector is only inferred, and an operator need not adopt pods
+            return None
         selector, labels = item.spec.selector, item.spec.template.metadata.labels
         if isinstance(selector, Mapping):
             selector = LabelSelector(match_labels=selector or labels)
@@ -49,3 +52,21 @@ class Adopters:
                     references = (*pod.metadata.owner_references, *owned_by(item, "", {}).owner_references)
                     return with_metadata(pod, owner_references=references)
         return pod
+
+
+def adopted_pods(owners: Owners, pods: Collection[Pod]) -> dict[str, Pod]:
+    """Return those of a cluster's pods that a workload adopts, by key and with their new owner."""
+    bare = [pod for pod in pods if pod.metadata.controller is None] if owners.workloads else []
+    # A missing ReplicaSet adopts too, but only a pod with a hash label.
+    labels = {label for pod in bare for label in pod.metadata.labels}
+    deployments = {
+        key: item
+        for key, item in owners.workloads.items()
+        if isinstance(item, Deployment) and owners.revision_label(item) in labels
+    }
+    owned = owners.dependents(pods if deployments else ())
+    sets = [
+        each for key, item in deployments.items() for each in missing_replica_sets(owners, item, owned[key])
+    ]
+    adopters = Adopters(owners, sets)
+    return {pod.key: adopted for pod in bare if (adopted := adopters.adopted(pod)) is not pod}

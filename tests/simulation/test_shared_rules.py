@@ -77,6 +77,14 @@ def test_scaling_down_deletes_adopted_pods(kind, left):
         assert [item.name for item in pods] == left
 
 
+@pytest.mark.parametrize("kind, adopts", [("ReplicaSet", True), ("StatefulSet", True), ("Deployment", False)])
+def test_adopted_pod_is_replaced_when_its_node_is_emptied(kind, adopts):
+    snapshot = cluster(*NODES, workload(kind, "web"), pod("web-0", "a"))
+    assert ks.drain(snapshot, ["a"], workers=1).answer.moves == adopts
+    assert len(changed(snapshot, {"remove": "a"}).recreated) == adopts
+    assert any("adopt" in note for note in snapshot.notes) == adopts
+
+
 def revision(name, **fields):
     """Return a running pod of a ReplicaSet of the Deployment `web`."""
     return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
