@@ -9,6 +9,7 @@ Sources: kubernetes pkg/controller/{replicaset,deployment,statefulset,daemon,job
 """
 
 from collections.abc import Iterable
+from functools import partial
 
 from ..models.kubernetes.controllers import (
     DaemonSet,
@@ -204,6 +205,9 @@ class Controllers:
         owned = self._owned_pods
         for place in places:
             if isinstance(item, StatefulSet):
+                retry = partial(self._enqueue, (item.kind, item.key))
+                if self.operators.postpones(f"{item.key}-{place}", retry):
+                    continue
                 name, template = f"{item.name}-{place}", self._ordinal_template(item, int(place))
             else:
                 name, template = owned.next_name(item, place if isinstance(item, Job) else ""), None

@@ -3,6 +3,8 @@
 As in the planners, a copy stands in for a controller that is not simulated, or not in the input.
 """
 
+from collections.abc import Callable
+from functools import partial
 from typing import TYPE_CHECKING
 
 from ..models.kubernetes.controllers import Job
@@ -11,6 +13,7 @@ from ..models.kubernetes.meta import KubeObject, ObjectMeta
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.deletions import Deletions
+from ..models.lifecycle.eviction import UNREACHABLE
 from ..models.lifecycle.owners import owner_key
 from .agenda import LATE, NORMAL
 from .disruptions import Disruptions, is_deletion
@@ -35,6 +38,9 @@ class Operators:
         self.deletions = Deletions(world.owners, self.resources.values(), update_job=world.update_job)
         self.dismissed: set[str] = set()  # pods that their own group deletes, which has no further effects
         self.unwanted: set[str] = set()  # pods whose unit was removed by scaling
+        self._blockers: dict[str, tuple[Pod, ...]] = {}  # by pod key, the stuck pods that it waits for
+        # The actions that await the removal of a stuck pod, by its key and that of the pod they concern.
+        self._after_removal: dict[str, dict[str, Callable[[], None]]] = {}
 
     def pod_changed(self, old: Pod | None, new: Pod | None) -> None:
         """Handle the change of a pod that has an owner."""
@@ -49,9 +55,27 @@ class Operators:
             if vacates_place and owner is None and old.key not in self.unwanted:
                 self._world.agenda.after(0, self._replace, LATE, old)
             if new is None:
+                for action in self._after_removal.pop(old.key, {}).values():
+                    action()
                 self.dismissed.discard(old.key)
                 self.unwanted.discard(old.key)
         self.deletions.pod_changed(old, new)
+
+    def postpones(self, key: str, retry: Callable[[], None]) -> bool:
+        """Whether a pod's creation must wait for a stuck member of its group, whose removal calls `retry`."""
+        for stuck in self._blockers.get(key, ()):
+            if self._world.pod(stuck.key, stuck.metadata.uid):
+                later = partial(self._world.agenda.after, 0, retry, LATE)
+                self._after_removal.setdefault(stuck.key, {})[key] = later
+                return True
+        self._blockers.pop(key, None)
+        return False
+
+    def _is_stuck(self, pod: Pod) -> bool:
+        """Whether a deleted pod keeps its place until its node is back."""
+        node = self._world.node(pod.spec.node_name or "")
+        is_unreachable = node is not None and any(taint.key == UNREACHABLE for taint in node.spec.taints)
+        return is_unreachable and self._world.owners.replaces_after_termination(pod)
 
     def _delete_others(self, pod: Pod, terminating: Pod | None) -> None:
         """Delete the pods that go with a deleted one, and end the jobs that fail."""
@@ -61,9 +85,15 @@ class Operators:
             return
         lost_node = bool(pod.spec.node_name and world.node(pod.spec.node_name) is None)
         preemption = target is not None and target.reason == "PreemptionByScheduler"
+        stuck = [pod.key] if terminating and self._is_stuck(pod) else []
         effects = self.deletions.record(
-            [pod], disruption=lost_node or target is not None, preemption=preemption
+            [pod], disruption=lost_node or target is not None, preemption=preemption, stuck=stuck
         )
+        if effects.blocked:
+            members = filter(None, map(world.pod, sorted(effects.blocked)))
+            self._blockers.update(dict.fromkeys(effects.blocked, tuple(filter(self._is_stuck, members))))
+        elif stuck:  # any workers go once it has ended
+            self._after_removal[pod.key] = {pod.key: partial(self._delete_others, pod, None)}
         if isinstance(job, Job) and effects.ended:
             world.record.note(f"Job {job.key} fails: evictions have used up its retries")
         for key in sorted(effects.restarted | effects.ended):
@@ -79,6 +109,8 @@ class Operators:
         world, reference = self._world, pod.metadata.controller
         row = world.owners.kinds.controller_row(pod)
         if reference is None or belongs_to_node(pod) or row.stops_with_node or owner_key(pod) in self.ended:
+            return
+        if self.postpones(pod.key, partial(self._replace, pod)):
             return
         meta = ObjectMeta(name=reference.name, namespace=pod.namespace, uid=reference.uid)
         owner = KubeObject(api_version=reference.api_version, kind=reference.kind, metadata=meta)

@@ -1,6 +1,7 @@
 """The pods that go with deleted ones, whether those are evicted, preempted or lost with their node.
 
-Sources: kubernetes pkg/controller/job; kubernetes-sigs/jobset pkg/controllers/failure_policy.go.
+Sources: kubernetes pkg/controller/job; kubernetes-sigs/jobset pkg/controllers/failure_policy.go;
+kubernetes-sigs/lws pkg/controllers/pod_controller.go.
 """
 
 from collections import Counter, defaultdict
@@ -28,11 +29,14 @@ class DeletionEffects(NamedTuple):
         The pods of jobs that fail, which are deleted and not replaced.
     failed_indexes : set
         Pods that are not replaced, although the other indexes of their Job continue.
+    blocked : set
+        Restarted pods that are not recreated until the stuck pods of their group are gone.
     """
 
     restarted: set[str]
     ended: set[str]
     failed_indexes: set[str]
+    blocked: set[str]
 
 
 class Deletions:
@@ -94,11 +98,12 @@ class Deletions:
         """Count the deletion of some pods, and return its effects.
 
         `disruption` is as in `after_deletion`. `stuck` are the keys of pods that stay Terminating and so
-        keep their places: they restart their groups, but have not failed yet.
+        keep their places: they have not failed yet, and block the restart of their groups. The workers of a
+        stuck leader keep running, because the garbage collector deletes them only once it is gone.
         """
         owners = self._owners
         deleted = list(filter(owners.holds_place, deleted))
-        effects, failed_jobs = DeletionEffects(set(), set(), set()), set()
+        effects, failed_jobs = DeletionEffects(set(), set(), set(), set()), set()
         for pod in deleted:
             if isinstance(job := owners.of(pod), Job) and pod.key not in stuck:
                 if preemption and (job.spec.suspend or pod.spec.queueing):
@@ -134,7 +139,9 @@ class Deletions:
                 restarted = job.model_copy(update={"status": JobStatus()})
                 self._update_job(job, restarted if unit.restarts_together else as_failed(job))
                 self.index_failures.pop(job.key, None)
-        keys = {pod.key for pod in deleted}
+        stuck_leaders = {key for key in map(owners.leader_of, pods) if key in stuck}
+        keys = {pod.key for pod in deleted} - stuck_leaders
+        effects.blocked.update(*{restarts.restarted_with.get(key, ()) for key in keys if key in stuck})
         while keys:  # a pod that restarts may own others
             groups = {restarts.restarted_with.get(key, ()) for key in keys}
             keys = {key for group in groups for key in group} - effects.restarted - effects.ended

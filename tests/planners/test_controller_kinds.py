@@ -116,9 +116,7 @@ def test_suggest_respects_a_pdb_with_an_empty_selector():
 @each_row
 def test_outage_replaces_the_same_pods(row):
     snapshot = cluster(*NODES, *running(row))
-    expected = expected_replacements(row)
-    if expected and row.replaces != "at-once":  # only the pods that restart with the unreachable one
-        expected -= 1
+    expected = expected_replacements(row) if row.replaces == "at-once" else 0
     assert len(what_if(snapshot, changes.Outage("x", ZONE)).recreated) == expected
     assert len(simulate(snapshot, Zone(ZONE, "x", unreachable=True)).of("PodBound")) == expected
 
@@ -476,9 +474,9 @@ def test_same_pods_go_with_the_victim_of_a_suggestion(name):
     assert any(text in note for note in result.notes) == takes_peer
 
 
-def test_pod_that_stays_terminating_restarts_its_group_but_fails_no_job():
+def test_pod_that_stays_terminating_stops_its_group_but_fails_no_job():
     group = operator_group("leaderworkerset.x-k8s.io/v1", "LeaderWorkerSet", {}, ["StatefulSet/web"] * 2)
-    assert outcomes(group, "outage") == [(True, 1)] * 2
+    assert outcomes(group, "outage") == [(True, 0)] * 2
     waiting_job = job(backoffLimit=0, podReplacementPolicy="Failed")
     assert outcomes(waiting_job, "outage") == [(False, 1)] * 2
     assert outcomes(waiting_job, "eviction") == [(True, 0)] * 2

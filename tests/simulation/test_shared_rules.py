@@ -23,7 +23,7 @@ NODES = [node("a", "x", "20"), node("b", "y", "20")]
 def simulate(snapshot, *actions):
     """Run an action each minute."""
     events = tuple(TimedEvent(60 * k * SECOND, action) for k, action in enumerate(actions, start=1))
-    return Run(Scenario(name="s", snapshot=snapshot, duration=300 * SECOND, events=events))
+    return Run(Scenario(name="s", snapshot=snapshot, duration=900 * SECOND, events=events))
 
 
 def final_pods(snapshot, *actions):
@@ -169,6 +169,29 @@ def test_pod_on_an_unreachable_node_closes_its_pdb_until_the_node_is_back():
     )
     [time] = run.times("PodEvicted")
     assert time >= 180
+
+
+@pytest.mark.parametrize("has_sets", [True, False])
+@pytest.mark.parametrize(
+    "nodes, left", [("abb", ["web-0-1", "web-0-2"]), ("bab", []), ("baa", []), ("aab", [])]
+)
+def test_group_with_a_stuck_pod_restarts_only_once_the_node_is_back(nodes, left, has_sets):
+    labels = {"leaderworkerset.sigs.k8s.io/name": "web", "leaderworkerset.sigs.k8s.io/group-index": "0"}
+    names = ["web-0", "web-0-1", "web-0-2"]
+    pods = [
+        pod(name, on, f"StatefulSet/{name[:-2]}", labels=labels)
+        for name, on in zip(names, nodes, strict=True)
+    ]
+    workers = {"replicas": 2, "ordinals": {"start": 1}, "podManagementPolicy": "Parallel"}
+    sets = [workload("StatefulSet", "web"), workload("StatefulSet", "web-0", owner="Pod/web-0", **workers)]
+    snapshot, down = cluster(*NODES, *pods, *sets * has_sets), Zone(ZONE, "x", unreachable=True)
+    predicted = changed(snapshot, {"outage": "x"})
+    assert not predicted.recreated
+    for after in (predicted.snapshot.pods, final_pods(snapshot, down)):
+        assert [each.name for each in after if not each.is_terminating] == left
+    run = simulate(snapshot, *[down] * 8, Zone(ZONE, "x", unreachable=False))
+    assert len(run.times("PodBound")) == 3
+    assert min(run.times("PodBound")) >= 540
 
 
 @pytest.mark.slow
