@@ -27,17 +27,20 @@ from ..models.lifecycle.daemons import is_daemon, target_node
 from ..models.lifecycle.new_claims import ephemeral_claims
 from ..models.lifecycle.owners import (
     OWNER_MODELS,
+    Owners,
     PodOwner,
     keeps_revision,
     owned_by,
     owner_key,
     with_metadata,
     with_replicas,
+    with_spec,
 )
 from ..models.lifecycle.revisions import (
     missing_replica_sets,
     newest_replica_set,
     revision_number,
+    rolled_back_pods,
     scaled_replica_sets,
     shows_rollout,
     template_below_partition,
@@ -46,6 +49,7 @@ from ..models.lifecycle.rollouts import (
     RollingWorkload,
     RolloutProgress,
     deployment_sizes,
+    new_replica_set,
 )
 from ..models.lifecycle.scaling import Vacancies, surplus_pods, template_for
 from ..models.lifecycle.surplus import ordinals_of, retention_rank
@@ -79,6 +83,7 @@ class Controllers:
         self.operators = Operators(world, disruptions, self._owned_pods)
         # Dictionaries with None values are ordered sets.
         self._replica_sets: dict[WorkloadKey, dict[str, ReplicaSet]] = {}  # by their Deployment
+        self._inferred: set[str] = set()  # the ReplicaSets whose template is known only from their pods
         self._scaled: set[WorkloadKey] = set()  # Deployments whose new count has yet to take effect
         self._dirty: dict[WorkloadKey, None] = {}  # the workloads to reconcile in the next run
         self._dirty_nodes: dict[str, None] = {}  # the nodes on which to reconcile the DaemonSets
@@ -101,12 +106,24 @@ class Controllers:
             if isinstance(item, Deployment) and world.owners.revision_label(item):
                 for replica_set in missing_replica_sets(world.owners, item, pods):
                     world.put(replica_set)
+                    self._inferred.add(replica_set.key)
                 for pod in (pod for pod in pods if owner_key(pod) == key):  # only in hand-written input
                     newest = self._newest_replica_set(item)
                     world.edit(pod, meta={"owner_references": owned_by(newest, "", {}).owner_references})
             elif isinstance(item, RollingWorkload) and shows_rollout(world.owners, item, pods):
                 self._owned_pods.record_outdated(item)
                 self._rolling.add(key)
+
+    def _recognise_rollback(self, before: PodTemplateSpec, item: Deployment) -> None:
+        """Give an edited Deployment's template to the inferred ReplicaSet that it returns to, if any."""
+        sets = {each.key: each for each in self._replica_sets_of(item) if each.key in self._inferred}
+        pods = [pod for each in sets.values() for pod in self._owned_pods.pods(each)]
+        if kept := rolled_back_pods(Owners(), before, item.spec.template, pods):
+            old = sets[owner_key(kept[0])[1]]
+            label, revision = self._world.owners.revision_label(item), old.key.removeprefix(f"{item.key}-")
+            self._world.change(
+                old, with_spec(old, template=new_replica_set(item, label, revision, 0).spec.template)
+            )
 
     # -- work queue ------------------------------------------------------------
 
@@ -124,6 +141,8 @@ class Controllers:
             self._rolling.add((new.kind, new.key))
             if isinstance(old, Deployment) and with_replicas(new, old.spec.replicas) != new:
                 self._scaled.add((new.kind, new.key))
+            if isinstance(new, Deployment) and old.spec.template != new.spec.template:
+                self._world.agenda.after(0, self._recognise_rollback, EARLY, old.spec.template, new)
         if isinstance(item, DaemonSet):
             self._world.listeners.wake(self._node_subscription)
         if isinstance(item, ReplicaSet) and (parent := self._owned_pods.parent(item)) is not None:

@@ -21,21 +21,20 @@ from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.deletions import Deletions
-from ...models.lifecycle.owners import Owners, is_active, renamed_pod
+from ...models.lifecycle.owners import Owners, is_active, owner_key, renamed_pod, with_replicas
 from ...models.lifecycle.pod_factory import PodFactory, from_template
 from ...models.lifecycle.pod_removal import without_pods
+from ...models.lifecycle.revisions import missing_replica_sets, newest_replica_set
 from ...models.lifecycle.rollouts import (
     RolloutProgress,
-    new_replica_set,
     rolling_workloads,
-    template_hash,
     updates_pod,
 )
 from ...models.lifecycle.scaling import Vacancies, place_of, template_for
 from ...models.results.what_if import Rollout
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ...models.inputs.changes import ChangedCluster
     from ...models.kubernetes.meta import KubeObject
@@ -114,13 +113,18 @@ def _initial_states(changed: ChangedCluster) -> Iterator[_RolloutState]:
         yield rollout
 
 
-def _owner_of_new_pods(owners: Owners, rollout: _RolloutState) -> RollingWorkload | ReplicaSet:
-    """Return the workload itself, or else the ReplicaSet of its up-to-date pods or a new one."""
-    item, label = rollout.workload, owners.kinds.row_of(rollout.workload).revision_label
+def _owner_of_new_pods(
+    owners: Owners, rollout: _RolloutState, owned_sets: Mapping[tuple[str, str], list[ReplicaSet]]
+) -> RollingWorkload | ReplicaSet:
+    """Return the workload itself, or the ReplicaSet that a Deployment grows."""
+    item, label = rollout.workload, owners.revision_label(rollout.workload)
     if not (label and isinstance(item, Deployment)):
         return item
-    existing = next((each for each in map(owners.of, rollout.current) if isinstance(each, ReplicaSet)), None)
-    return existing or new_replica_set(item, label, template_hash(item.spec.template), item.spec.replicas)
+    # An edit of a field that is not read leaves the templates equal, although the pods are outdated.
+    outdated = set(map(owner_key, rollout.old))
+    sets = [each for each in owned_sets[item.kind, item.key] if (each.kind, each.key) not in outdated]
+    sets += missing_replica_sets(owners, item, rollout.current)
+    return with_replicas(newest_replica_set(item, label, sets), item.spec.replicas)
 
 
 class _RolloutSimulator:
@@ -140,7 +144,8 @@ class _RolloutSimulator:
 
     def __init__(self, snapshot: Snapshot, rollouts: Sequence[_RolloutState]) -> None:
         owners = Owners(snapshot)
-        new_owners = [_owner_of_new_pods(owners, rollout) for rollout in rollouts]
+        owned_sets = owners.dependents(snapshot.replica_sets)
+        new_owners = [_owner_of_new_pods(owners, rollout, owned_sets) for rollout in rollouts]
         sets = {
             each.key: each for each in (*snapshot.replica_sets, *new_owners) if isinstance(each, ReplicaSet)
         }

@@ -90,7 +90,7 @@ def random_edit(kind, seed):
     spec, objects, strategy = STATES[kind](rng, cpu)
     template = {"cpu": rng.choice(["1", "4", "52"])}
     edits = [strategy, template]
-    # Scaling races with a new rollout that hangs. And in what-if, it does not wait for lower ordinals.
+    # Scaling races with a new rollout that hangs. For unready lower ordinals, what-if states a condition.
     is_waiting = cpu == TOO_LARGE and spec.get("podManagementPolicy") == "OrderedReady"
     if "replicas" in spec and template["cpu"] != "52" and not is_waiting:
         edits.append({"replicas": rng.randint(0, 8)})
@@ -121,9 +121,6 @@ def test_edit_during_a_rollout_ends_with_the_same_pods(kind, seed):
     snapshot, edited = random_edit(kind, seed)
     (predicted, predicted_kept), (simulated, simulated_kept) = outcomes(snapshot, edited)
     assert predicted == simulated
-    # A Deployment's scaling races with its rollout, and simulate needs the ReplicaSets to see a rollback.
-    if all(
-        snapshot.replica_sets and item.spec.replicas == edited["spec"]["replicas"]
-        for item in snapshot.deployments
-    ):
+    # A Deployment's scaling races with its rollout.
+    if all(item.spec.replicas == edited["spec"]["replicas"] for item in snapshot.deployments):
         assert predicted_kept == simulated_kept

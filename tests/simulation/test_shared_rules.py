@@ -16,6 +16,7 @@ from kubestow.models.kubernetes.annotations import REVISION
 from kubestow.models.kubernetes.pod import Pod
 from kubestow.models.lifecycle.owners import workloads_in
 from kubestow.models.lifecycle.pod_factory import PodFactory
+from kubestow.planners.comparison.rollouts import with_rollouts
 
 NODES = [node("a", "x", "20"), node("b", "y", "20")]
 
@@ -88,6 +89,16 @@ def test_adopted_pod_is_replaced_when_its_node_is_emptied(kind, adopts):
 def revision(name, **fields):
     """Return a running pod of a ReplicaSet of the Deployment `web`."""
     return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
+
+
+def test_rollback_grows_the_empty_replica_set_of_its_revision():
+    sets = [
+        workload("ReplicaSet", f"web-{k}", str(k), owner="Deployment/web", replicas=k - 1) for k in (1, 2)
+    ]
+    snapshot = cluster(*NODES, workload("Deployment", "web", "2"), *sets, revision("2", cpu="2"))
+    edit = {"patch": "deploy/web", "with": {"spec": workload("Deployment", "web", "1")["spec"]}}
+    after, _ = with_rollouts(changed(snapshot, edit))
+    assert [each.metadata.controller.name for each in after.snapshot.pods] == ["web-1"]
 
 
 def restarted(item):
