@@ -16,6 +16,7 @@ from ..models.lifecycle.deletions import deleted_with_victims
 from ..models.lifecycle.owners import Owners, is_active, owner_key
 from ..models.lifecycle.pod_factory import PodFactory
 from ..models.lifecycle.revisions import could_come_from
+from ..models.lifecycle.unreplaced import unready_predecessors
 from ..models.plan_model import VerdictCondition
 
 if TYPE_CHECKING:
@@ -170,6 +171,17 @@ def of_changes(before: Snapshot, changed: ChangedCluster) -> Iterator[str]:
             "volumes detach from the unreachable nodes",
             (pod.key for pod in pods if any(v.persistent_volume_claim for v in pod.spec.volumes)),
         )
+
+
+def ordinal_conditions(changed: ChangedCluster, plan: Plan) -> Iterator[VerdictCondition]:
+    """Yield a condition if a scenario's plan places new StatefulSet pods behind one that stays unready."""
+    snapshot, placed = changed.snapshot, set(plan.placed())
+    if new := placed.intersection(changed.new_pods):
+        # New pods are mostly interchangeable, so it does not matter which of them the plan leaves pending.
+        waiting = unready_predecessors(snapshot, Owners(snapshot), starting=placed.union(changed.new_pods))
+        if pods := sorted(new & waiting.keys()):
+            cause = "a StatefulSet creates no further pod while a lower ordinal is not ready"
+            yield VerdictCondition(cause=cause, pods=tuple(pods))
 
 
 def of_fit(snapshot: Snapshot, pod: Pod, *, evict: bool) -> Iterator[str]:

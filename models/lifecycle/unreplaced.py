@@ -14,6 +14,8 @@ from .owners import owner_key
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
+    from collections.abc import Container
+
     from ..kubernetes.pod import Pod
     from ..snapshot import Snapshot
     from .owners import Owners
@@ -35,8 +37,11 @@ def finished_queue_workers(snapshot: Snapshot, owners: Owners) -> set[str]:
     return workers
 
 
-def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
-    """Return, for the pods of OrderedReady StatefulSets, a pod with a lower ordinal that is not ready."""
+def unready_predecessors(snapshot: Snapshot, owners: Owners, starting: Container[str] = ()) -> dict[str, str]:
+    """Return, for the pods of OrderedReady StatefulSets, a pod with a lower ordinal that is not ready.
+
+    The `starting` pods (keys) count as ready.
+    """
     members: dict[str, list[Pod]] = defaultdict(list)
     if any(isinstance(item, StatefulSet) for item in owners.workloads.values()):
         for pod in snapshot.pods:
@@ -45,7 +50,7 @@ def unready_predecessors(snapshot: Snapshot, owners: Owners) -> dict[str, str]:
                 members[owner_key(pod)[1]].append(pod)
     predecessors: dict[str, str] = {}
     for pods in members.values():
-        unready = [pod for pod in pods if not is_healthy(pod, {}, snapshot.now)]
+        unready = [pod for pod in pods if pod.key not in starting and not is_healthy(pod, {}, snapshot.now)]
         if unready:
             first = min(unready, key=ordinal_of)
             predecessors.update((pod.key, first.key) for pod in pods if ordinal_of(pod) > ordinal_of(first))

@@ -34,7 +34,7 @@ from ...models.results.what_if import (
 from ...models.tiers import importance, in_order
 from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both, solve_greedy_round
-from ..assumptions import of_changes, template_conditions, victim_notes
+from ..assumptions import of_changes, ordinal_conditions, template_conditions, victim_notes
 from .rollouts import with_rollouts
 
 if TYPE_CHECKING:
@@ -144,6 +144,9 @@ def _solve_scenario(
     )
     if with_fallbacks := _with_fallbacks(snapshot_after, changed, after.optimal, after.greedy):
         after = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
+    if conditions := tuple(ordinal_conditions(changed, after.optimal)):
+        optimal = after.optimal.model_copy(update={"conditions": after.optimal.conditions + conditions})
+        after = Round(optimal=optimal, greedy=after.greedy)
     greedy_nodes = _final_nodes(snapshot_after, after.greedy, changed.unreachable)
     outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
     changed = replace(

@@ -86,6 +86,18 @@ def test_adopted_pod_is_replaced_when_its_node_is_emptied(kind, adopts):
     assert any("adopt" in note for note in snapshot.notes) == adopts
 
 
+@pytest.mark.parametrize(
+    "cpu, policy, waits",
+    [("99", "OrderedReady", True), ("1", "OrderedReady", False), ("99", "Parallel", False)],
+)
+def test_what_if_is_conditional_if_scaling_waits_for_a_lower_ordinal(cpu, policy, waits):
+    item = workload("StatefulSet", "web", podManagementPolicy=policy)
+    snapshot = cluster(*NODES, item, pod("web-0", "", "StatefulSet/web", cpu))
+    answer = ks.what_if(snapshot, {"changes": [{"scale": "sts/web", "replicas": 2}]}, workers=1).answer
+    assert [each.pods for each in answer.conditions] == [("shop/web-1",)] * waits
+    assert len(final_pods(snapshot, Scale("StatefulSet", "shop/web", 2))) == 2 - waits
+
+
 def revision(name, **fields):
     """Return a running pod of a ReplicaSet of the Deployment `web`."""
     return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
