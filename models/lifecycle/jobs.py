@@ -6,6 +6,7 @@ Source: kubernetes pkg/controller/job (job_controller.go, pod_failure_policy.go)
 from __future__ import annotations
 
 import re
+from bisect import bisect
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -132,11 +133,17 @@ def unfinished_indexes(job: Job) -> Iterator[int]:
 
 
 def with_index(indexes: str | None, index: str) -> str | None:
-    """Add an index to a list such as `1,3-5`."""
-    parts = (
-        f"{each[0]}-{each[-1]}" if len(each) > 1 else str(each[0]) for each in _intervals(indexes, index)
-    )
+    """Add an index to a sorted list such as `1,3-5`, of which only a few intervals are parsed."""
+    parts = indexes.split(",") if indexes else []
+    position = bisect(parts, _first_index(index), key=_first_index)
+    neighbours = slice(max(position - 1, 0), position + 1)
+    merged = _intervals(*parts[neighbours], index)
+    parts[neighbours] = (f"{each[0]}-{each[-1]}" if len(each) > 1 else str(each[0]) for each in merged)
     return ",".join(parts) or None
+
+
+def _first_index(interval: str) -> int:
+    return int(match[1]) if (match := INDEX_INTERVAL.fullmatch(interval)) else -1
 
 
 def _intervals(*lists: str | None) -> list[range]:
