@@ -235,7 +235,7 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
     so they are removed from everything that creates a pod (`without_derived_terms`).
     """
     stored_spec = pod.spec.to_manifest()  # as the API server stores it, after admission
-    resumed = after_resuming(snapshot, pod)
+    resumed = after_resuming(snapshot, pod).get(pod.key)
     if resumed and spec_patch == difference(stored_spec, resumed.spec.to_manifest()):
         spec_patch = {}  # the paused template has the change already
     # Containers are changed by `kubectl set resources`, and all other fields by `patch`.

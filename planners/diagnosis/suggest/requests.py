@@ -65,7 +65,7 @@ def request_steps(inputs: StepInputs) -> Iterator[Step]:
 def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     # A request may fall to this fraction of its value. Its fixed part (see `_amounts`) is not lowered.
     min_share = inputs.costs.request
-    resumed = after_resuming(inputs.snapshot, info.pod)
+    resumed = after_resuming(inputs.snapshot, info.pod).get(info.key)
     for resource, measure in _MEASURES.items():
         unit = measure.unit
         requested, fixed_part = _amounts(inputs, info, resource)

@@ -47,15 +47,20 @@ def custom_owner_of(snapshot: Snapshot, pod: Pod) -> Owner | None:
     return Owner(top, top.spec.template.spec, tuple(paths.template.split(".")))
 
 
-def after_resuming(snapshot: Snapshot, pod: Pod) -> Pod | None:
-    """Return a pod with the spec that resuming its paused Deployment gives it; None if it would stay."""
-    owners = Owners(snapshot)
-    item = owners.top(pod)
-    if not (isinstance(item, Deployment) and is_built_in(item) and item.spec.paused):
-        return None
-    if up_to_date_pods(owners, item.spec.template, [pod]):
-        return None
-    return pod.model_copy(update={"spec": PodFactory(snapshot).replacement(pod, item.spec.template).spec})
+def after_resuming(snapshot: Snapshot, *pods: Pod) -> dict[str, Pod]:
+    """Return the pods that resuming a paused Deployment replaces, by key and with their new spec."""
+    if not any(item.spec.paused for item in snapshot.deployments):
+        return {}
+    factory, resumed = PodFactory(snapshot), {}
+    for pod in pods:
+        item = factory.owners.top(pod)
+        if not (isinstance(item, Deployment) and is_built_in(item) and item.spec.paused):
+            continue
+        if not up_to_date_pods(factory.owners, item.spec.template, [pod]):
+            resumed[pod.key] = pod.model_copy(
+                update={"spec": factory.replacement(pod, item.spec.template).spec}
+            )
+    return resumed
 
 
 def injected_containers(snapshot: Snapshot, pod: Pod) -> frozenset[str]:

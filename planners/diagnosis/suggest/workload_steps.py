@@ -58,17 +58,18 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
 
 
 def resume_steps(inputs: StepInputs) -> Iterator[Step]:
-    """If the subject is an outdated pod of a paused Deployment, yield the step that resumes the rollout."""
-    subject = inputs.subject
-    if len(subject.infos) == 1 and (new := after_resuming(inputs.snapshot, subject.infos[0].pod)):
-        yield Step(
-            kind=step_costs.ROLLOUT,
-            object=Owners(inputs.snapshot).workload_name(new),
-            text="resume the paused rollout",
-            series=step_costs.ROLLOUT,
-            lift=on_pods(subject.keys, lambda _: new),
-            via_controller=True,
-        )
+    """Yield a step that resumes each paused Deployment of which the subject has outdated pods."""
+    resumed = after_resuming(inputs.snapshot, *(info.pod for info in inputs.subject.infos))
+    for (kind, key), pods in Owners(inputs.snapshot).dependents(resumed.values()).items():
+        if kind == "Deployment":
+            yield Step(
+                kind=step_costs.ROLLOUT,
+                object=f"{kind} {key}",
+                text="resume the paused rollout",
+                series=f"resume {key}",
+                lift=on_pods({pod.key for pod in pods}, lambda pod: resumed[pod.key]),
+                via_controller=True,
+            )
 
 
 def flavor_steps(inputs: StepInputs) -> Iterator[Step]:

@@ -1,7 +1,7 @@
 """Common incidents: every mode of `explain` names the same cause, and `suggest` finds the usual remedy."""
 
 import pytest
-from support.builders import ecosystem
+from support.builders import ecosystem, lifecycle, what_if
 from support.control_plane.objects import (
     DRA,
     HOST,
@@ -185,6 +185,19 @@ def test_paused_template_is_edited_only_if_it_does_not_fit(cpu, edits):
     [found] = suggestions([node("n1"), item, pod], "web-old")
     verbs = [line.split()[1] for line in found.kubectl if not line.startswith("#")]
     assert verbs == [*["set"] * edits, "rollout"]
+
+
+@pytest.mark.parametrize("names", [["web"], ["api", "web"]])
+def test_gang_gets_its_paused_deployments_resumed(names):
+    objects = [what_if.node("n1"), lifecycle.gang(2 * len(names))]
+    for name in names:
+        objects.append(what_if.workload("Deployment", name, "1", lifecycle.MEMBER, replicas=2, paused=True))
+        objects += (
+            what_if.pod(f"{name}-{k}", "", f"ReplicaSet/{name}-old", "9", **lifecycle.MEMBER)
+            for k in range(2)
+        )
+    commands = [line for line in suggestions(objects, "gang")[0].kubectl if not line.startswith("#")]
+    assert commands == [f"kubectl rollout resume deployment {name} -n shop" for name in names]
 
 
 def test_surge_pod_gets_max_unavailable():
