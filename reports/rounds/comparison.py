@@ -128,8 +128,8 @@ def comparison_conclusion(comparison: Comparison) -> str:
         stranded_count = count(tier.optimal - tier.greedy, "pod")
         return f"Greedy strands {stranded_count} of priority {priority} that can run{pods}."
     if kind == "violations":
-        victims = f"{count(tier.greedy, 'pod')} that no pending priority below {priority} may preempt"
-        return f"Greedy violates PDBs to evict {victims}; {_sufficient_count(tier)}."
+        counts = f"{tier.greedy} against {tier.optimal}"
+        return f"Greedy has more PDB violations in the tier of priority {priority}: {counts}."
     return (
         f"Greedy evicts {count(tier.greedy, 'pod')} of priority {victim_priority}; {_sufficient_count(tier)}."
     )

@@ -94,8 +94,7 @@ def test_comparison_report_matches_expected_text():
     "first, sentence",
     [
         (tier("violations[priority=7]", 0, 2, "min"),
-         "Greedy violates PDBs to evict 2 pods that no pending priority below 7 may preempt; "
-         "none is needed."),
+         "Greedy has more PDB violations in the tier of priority 7: 2 against 0."),
         (tier("evicted[priority=7,victim=-5]", 1, 3, "min"),
          "Greedy evicts 3 pods of priority -5; 1 is enough."),
         (tier("evicted[priority=7,victim=0]", 2, 3, "min"),
