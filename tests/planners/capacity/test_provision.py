@@ -154,19 +154,19 @@ def test_cheapest_purchase_is_proven_optimal(objects, node_groups, expected, pri
     assert not answer.waiting
 
 
-LARGE = pod("y").label(app="y").req(cpu="3")
+THREE = pod("y").label(app="y").req(cpu="3")
 
 
 @pytest.mark.parametrize(
     "objects, expected",
     [
         pytest.param(
-            [ONE.anti("hostname", {"app": "y"}).times(5), LARGE.times(5)],
+            [ONE.anti("hostname", {"app": "y"}).times(5), THREE.times(5)],
             {"s": 1, "m": 6},
             id="anti-affinity",
         ),
         pytest.param(
-            [ONE.req(cpu="2").affinity("hostname", {"app": "y"}).times(6), LARGE.times(2)],
+            [ONE.req(cpu="2").affinity("hostname", {"app": "y"}).times(6), THREE.times(2)],
             {"l": 2},
             id="affinity",
         ),
