@@ -33,6 +33,8 @@ NON_PREEMPTIBLE: Final = "kubestow/non-preemptible"
 """Set when reading a pod that its gang scheduler never preempts."""
 NEEDS_ADMISSION: Final = "kubestow/needs-admission"
 """Set when reading a pod that can be bound only after its gang system creates, ungates or reassigns it."""
+ADOPTED: Final = "kubestow/adopted"
+"""Set on a bare pod that a workload adopts. It was not created from that workload's template."""
 UNMODELLED: Final = "kubestow/unmodelled"
 """Set when reading an object with unmodelled fields: their names, separated by spaces."""
 
@@ -100,6 +102,7 @@ READ_ANNOTATIONS: Final = frozenset(
         COMPLETION_INDEX,
         INDEX_FAILURES,
         DELETION_COST,
+        ADOPTED,
         MIRROR,
         # Autoscalers
         SAFE_TO_EVICT,

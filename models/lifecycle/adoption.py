@@ -8,6 +8,7 @@ Source: kubernetes pkg/controller/controller_ref_manager.go.
 from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 
+from ..kubernetes.annotations import ADOPTED
 from ..kubernetes.controllers import Deployment, Job, StatefulSet
 from ..kubernetes.label_index import SelectorIndex
 from ..kubernetes.label_selectors import CompiledSelector, LabelSelector
@@ -50,8 +51,14 @@ class Adopters:
             for item in self._index.matching(pod.namespace, pod.metadata.labels):
                 if not isinstance(item, StatefulSet) or pod.name == f"{item.name}-{ordinal_of(pod)}":
                     references = (*pod.metadata.owner_references, *owned_by(item, "", {}).owner_references)
-                    return with_metadata(pod, owner_references=references)
+                    annotations = {**pod.metadata.annotations, ADOPTED: "true"}
+                    return with_metadata(pod, owner_references=references, annotations=annotations)
         return pod
+
+
+def is_adopted(pod: Pod) -> bool:
+    """Whether a pod was adopted, and so shows nothing about the pods that its workload creates."""
+    return ADOPTED in pod.metadata.annotations
 
 
 def adopted_pods(owners: Owners, pods: Collection[Pod]) -> dict[str, Pod]:

@@ -36,6 +36,7 @@ from ..kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..kubernetes.storage import PersistentVolumeClaim
 from ..snapshot import Snapshot
 from .admission_plugins import AdmissionPlugins
+from .adoption import is_adopted
 from .daemon_sets import daemon_spec, eligibility
 from .daemons import is_daemon, pinned_to, target_node
 from .injected import with_injected
@@ -136,11 +137,11 @@ class PodFactory:
 
     @cached_property
     def _siblings(self) -> dict[tuple[str, str], Pod]:
-        """The newest running pod of each workload."""
+        """The newest running pod that each workload has created."""
         newest = {}
         running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
         for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
-            if owner := self.owners.of(pod):
+            if (owner := self.owners.of(pod)) and not is_adopted(pod):
                 newest[owner.kind, owner.key] = pod
                 newest[owner_key(owner)] = pod  # such as the Deployment of a ReplicaSet
         newest.pop(("", ""), None)  # the `owner_key` of a workload without a controller
@@ -214,7 +215,8 @@ class PodFactory:
         """
         pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
         template = template or self.template(old)
-        if template is None or (is_daemon(old) and owner_key(old) not in self._snapshot.original_templates):
+        is_unedited_daemon = is_daemon(old) and owner_key(old) not in self._snapshot.original_templates
+        if template is None or (is_unedited_daemon and not is_adopted(old)):
             # A Deployment's other pods may be of another revision.
             return self.with_admission_changes(pod, old if owner_key(old)[0] == "ReplicaSet" else None)
         key = _replacement_key(old, template)
@@ -231,10 +233,10 @@ class PodFactory:
         return pinned_to(pod, target_node(old)) if is_daemon(old) else pod
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
-        meta = old.metadata.model_copy(
-            update={"uid": "", "labels": old.metadata.labels | template.metadata.labels}
-        )
-        pod = self.with_admission_changes(default_pod(Pod(metadata=meta, spec=template.spec)), old)
+        sibling = None if is_adopted(old) else old
+        labels = (sibling.metadata.labels if sibling else {}) | template.metadata.labels
+        meta = old.metadata.model_copy(update={"uid": "", "labels": labels})
+        pod = self.with_admission_changes(default_pod(Pod(metadata=meta, spec=template.spec)), sibling)
         if (name := pod.spec.priority_class_name) and self._priorities.get(name) is None:
             pod = with_spec(pod, priority=old.priority)
         return admit(pod, self._priorities)
@@ -363,6 +365,7 @@ def _replacement_key(old: Pod, template: PodTemplateSpec) -> Hashable:
         spec.priority,
         spec.scheduler_name,
         VPA_UPDATES in old.metadata.annotations,
+        is_adopted(old),
         spec.resource_claims,
     )
 

@@ -98,6 +98,17 @@ def test_what_if_is_conditional_if_scaling_waits_for_a_lower_ordinal(cpu, policy
     assert len(final_pods(snapshot, Scale("StatefulSet", "shop/web", 2))) == 2 - waits
 
 
+@pytest.mark.parametrize("kind", ["ReplicaSet", "StatefulSet"])
+@pytest.mark.parametrize("removes_node", [False, True])
+def test_new_pods_inherit_nothing_from_an_adopted_pod(kind, removes_node):
+    bare = pod("web-0", "a", labels={"debug": "yes"}, nodeSelector={"disk": "ssd"})
+    change = {"remove": "a"} if removes_node else {"scale": f"{kind}/web", "replicas": 2}
+    pods = changed(cluster(*NODES, workload(kind, "web"), bare), change).snapshot.pods
+    [new] = [item for item in pods if not item.spec.node_name]
+    assert not new.spec.node_selector
+    assert "debug" not in new.metadata.labels
+
+
 def revision(name, **fields):
     """Return a running pod of a ReplicaSet of the Deployment `web`."""
     return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
