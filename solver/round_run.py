@@ -80,8 +80,8 @@ PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 _LATE_BASELINE_PODS: Final = 1_000
 # Output takes about as long as indexing, this many passes over the steps, and this share of greedy's time,
 # in which it explains the unscheduled pods.
-_OUTPUT_PASSES: Final = 4
-_DIAGNOSIS_SHARE: Final = 0.08
+_OUTPUT_PASSES: Final = 5
+_DIAGNOSIS_SHARE: Final = 0.13
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 
