@@ -47,6 +47,7 @@ from .quotas import Quotas
 from .revisions import outdated_replica_sets
 
 _PENDING: Final = PodStatus(phase="Pending")
+_ORDINAL_LABELS = ("apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name")
 _PRIORITY_FIELDS: Final = (
     "priority",
     "priority_class_name",
@@ -225,17 +226,19 @@ class PodFactory:
         # Equivalent replicas share the pod that was built for the first of them. Only its labels and spec are
         # used, and the spec then gets the fields that are specific to `old`.
         _, shared = self._replacements[key]
+        if is_adopted(old):  # its volumes were not added by the controller
+            old = with_spec(old, volumes=())
         templated = _with_individual_fields(shared, old.spec, template.spec)
         meta = pod.metadata.model_copy(update={"labels": templated.metadata.labels})
         pod = pod.model_copy(update={"metadata": meta, "spec": templated.spec})
-        if template.spec.volumes:
+        if template.spec.volumes or is_adopted(old):
             pod, _ = with_volume_claims(pod, self.owners.of(old))
         return pinned_to(pod, target_node(old)) if is_daemon(old) else pod
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
         sibling = None if is_adopted(old) else old
-        labels = (sibling.metadata.labels if sibling else {}) | template.metadata.labels
-        meta = old.metadata.model_copy(update={"uid": "", "labels": labels})
+        labels = {key: text for key, text in old.metadata.labels.items() if sibling or key in _ORDINAL_LABELS}
+        meta = old.metadata.model_copy(update={"uid": "", "labels": labels | template.metadata.labels})
         pod = self.with_admission_changes(default_pod(Pod(metadata=meta, spec=template.spec)), sibling)
         if (name := pod.spec.priority_class_name) and self._priorities.get(name) is None:
             pod = with_spec(pod, priority=old.priority)

@@ -109,6 +109,20 @@ def test_new_pods_inherit_nothing_from_an_adopted_pod(kind, removes_node):
     assert "debug" not in new.metadata.labels
 
 
+def test_replacement_of_an_adopted_pod_has_its_ordinal_and_only_its_workloads_volumes():
+    ordinal = {"apps.kubernetes.io/pod-index": "0"}
+    volume = {"name": "scratch", "persistentVolumeClaim": {"claimName": "scratch"}}
+    claim = {
+        "metadata": {"name": "data"},
+        "spec": EPHEMERAL["volumes"][0]["ephemeral"]["volumeClaimTemplate"]["spec"],
+    }
+    item = workload("StatefulSet", "web", volumeClaimTemplates=[claim])
+    snapshot = cluster(*NODES, item, pod("web-0", "a", labels=ordinal, volumes=[volume]))
+    [new] = changed(snapshot, {"remove": "a"}).snapshot.pods
+    assert new.metadata.labels == {"app": "web", **ordinal}
+    assert [each.name for each in new.spec.volumes] == ["data"]
+
+
 def revision(name, **fields):
     """Return a running pod of a ReplicaSet of the Deployment `web`."""
     return pod(name, "a", f"ReplicaSet/web-{name}", labels={"pod-template-hash": name}, **fields)
