@@ -45,7 +45,7 @@ def _parse_arguments(specs: dict[str, BenchSpec]) -> argparse.Namespace:
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"of {', '.join(specs)}; all by default")
     parser.add_argument("--quick", action="store_true", help="run only small cases, as a smoke test")
     parser.add_argument("--write", action="store_true", help=f"put the tables into {page.PAGE.name}")
-    parser.add_argument("--resume", action="store_true", help="reuse the rows of an earlier run")
+    parser.add_argument("--resume", action="store_true", help="reuse the rows measured at this commit")
     parser.add_argument("--kept", action="store_true", help="print the stored results without measuring")
     parser.add_argument("--list", action="store_true", help="list the benchmarks")
     parser.add_argument("--against", type=Path, metavar="DIR", help="loading: compare with DIR/kubestow")

@@ -98,10 +98,11 @@ def measure_rollout(nodes: int) -> dict[str, Any]:
 ROLLOUT = register(
     BenchSpec(
         name="baseline",
-        title="Baseline throughput",
+        title="Greedy's throughput",
         description="""
 50 zone-spread Deployments roll out into an empty cluster, four pods per node. Rates are the better of
-two passes, in CPU time. *Full pass* disables caching, sampled on every 20th pod.""",
+two passes, in CPU time. *Full pass* is the rate without caches, sampled on every 20th pod. *KiB per object*
+is the memory that reading and indexing add; the next column is what the passes add to that.""",
         cases=tuple({"nodes": nodes} for nodes in (500, 1000, 2000, 5000)),
         quick_cases=({"nodes": 20},),
         measure=measure_rollout,

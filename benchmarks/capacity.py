@@ -1,6 +1,5 @@
 """Freeing and buying nodes on production-shaped clusters."""
 
-import os
 from typing import Any
 
 import kubestow as ks
@@ -14,7 +13,6 @@ from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.solver.options import SolveOptions
 
-from .baseline_solvers import meta_rebalancer
 from .registry import BenchSpec, Column, register
 
 PRICES = {"medium": 0.384, "large": 0.768, "memory": 1.008, "spot": 0.272}
@@ -39,12 +37,10 @@ def catalogue(snapshot: Snapshot) -> Catalogue:
 def _free_nodes(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
     answer = rebalance(snapshot, MoveRequest(goal="free-nodes"), SolveOptions(time_limit=seconds))
     nodes, moves = answer.optimal.tiers[:2]
-    python = os.environ.get("KUBESTOW_REBALANCER_PYTHON")
     return {
         "value": f"{nodes.value:,} ({nodes.bound:,})",
         "moves": f"{moves.value:,} ({moves.bound:,})",
         "baseline": f"{answer.heuristic.tiers[0].value:,}; {len(answer.heuristic.moves):,} moves",
-        "rival": meta_rebalancer.describe_free_nodes(snapshot, seconds, python) if python else "not run",
         "took": answer.stats.wall_seconds,
     }
 
@@ -58,7 +54,6 @@ def _buy_nodes(snapshot: Snapshot, seconds: float) -> dict[str, Any]:
         "value": f"{price.value:g} ({price.bound:g}); {answer.purchase.scheduled:,} pods",
         "moves": "",
         "baseline": f"{baseline.price:g}; {baseline.scheduled:,} pods",
-        "rival": "",
         "took": answer.seconds,
     }
 
@@ -74,11 +69,8 @@ CAPACITY = register(
         title="Freeing and buying nodes",
         description="""
 `rebalance --goal free-nodes` runs on the `sparse` production cluster. Its baseline empties nodes one by one.
-`provision` minimises the price on `zone-loss`; the baseline is the better autoscaler expander.
-
-Meta's `rebalancer` runs if `KUBESTOW_REBALANCER_PYTHON` names a Python 3.12 that has it. It gets the same
-time limit, its recommended move types and 20 ms per move; spread pods and gangs stay in their domain. Its
-column shows what passes kubestow's replay and, in brackets, its own assignment.""",
+`provision` minimises the price on `zone-loss`, and moves no pod. Its baseline is the better of two
+Cluster Autoscaler estimates.""",
         cases=tuple(
             {"goal": goal, "nodes": nodes, "seconds": seconds}
             for goal in ("free nodes", "price")
@@ -97,7 +89,6 @@ column shows what passes kubestow's replay and, in brackets, its own assignment.
             Column("moves (bound)", "{moves}"),
             Column("s", "{took:.1f}"),
             Column("baseline", "{baseline}"),
-            Column("rebalancer", "{rival}"),
         ),
     )
 )

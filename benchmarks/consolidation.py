@@ -66,8 +66,8 @@ CONSOLIDATION = register(
         name="consolidation",
         title="Consolidation",
         description="""
-The rebalancing clusters, with three node sizes at the same price per CPU. *One by one* is single-node
-consolidation. *Gap* refers to the price.""",
+Generated nodes of two sizes, each 30 to 70 % in use. Three sizes are on offer, at the same price per CPU.
+*One by one* is the price after single-node consolidation. *Gap* refers to the price.""",
         cases=tuple({"nodes": nodes, "seconds": 60.0} for nodes in (20, 50, 100, 200)),
         quick_cases=({"nodes": 3, "seconds": 2.0},),
         measure=measure,

@@ -1,11 +1,11 @@
-"""For each contested round that misses its target, whether its plan or its bound is the weak side."""
+"""Contested rounds: the gain over greedy, and whether a wide gap is due to the plan or to the bound."""
 
 from typing import Any, Final
 
 import kubestow as ks
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.models.plan import Plan, Tier
-from kubestow.solver.api import SolveOptions, solve_round
+from kubestow.solver.api import SolveOptions, solve_greedy, solve_round
 from kubestow.solver.search.final_bounds import FINAL_BOUNDS
 
 from .registry import BenchSpec, Column, register
@@ -13,7 +13,7 @@ from .registry import BenchSpec, Column, register
 TARGETS: Final = {"scheduled": 0.01, "violations": 0.05, "evicted": 0.05}
 
 
-def is_short(tier: Tier) -> bool:
+def has_wide_gap(tier: Tier) -> bool:
     share, bound = TARGETS.get(tier.name.partition("[")[0]), tier.bound or 0
     return share is not None and abs(tier.value - bound) > max(1, share * max(tier.value, bound))
 
@@ -22,13 +22,30 @@ def weak_side(plan: Plan, longer: Plan, position: int) -> str:
     """Name what a `longer` search has improved most, in the tier at a position or above."""
     for before, after in zip(plan.tiers[:position], longer.tiers, strict=False):
         if before.value != after.value:
-            return f"plan above: {before.value:,} → {after.value:,}"
+            return f"higher tier: {before.value:,} → {after.value:,}"
     before, after = plan.tiers[position], longer.tiers[position]
     old_bound, new_bound = before.bound or 0, after.bound or 0
     plan_gain = abs(after.value - before.value)
     if abs(after.value - old_bound) - abs(after.value - new_bound) > plan_gain:
         return f"bound: {old_bound:,} → {new_bound:,}"
-    return f"plan: {before.value:,} → {after.value:,}" if plan_gain else "neither moved"
+    return f"plan: {before.value:,} → {after.value:,}" if plan_gain else "nothing"
+
+
+def compare_with_greedy(plan: Plan, greedy: Plan) -> dict[str, str]:
+    """Return the cells for the first tier in which the plans differ, and for their numbers of victims."""
+    greedy_values = {tier.name: tier.value for tier in greedy.tiers}
+    cells = {"difference": "none", "greedy": "–", "optimal": "–"}
+    if tier := next((tier for tier in plan.tiers if tier.value != greedy_values[tier.name]), None):
+        cells = {
+            "difference": f"`{tier.name}`",
+            "greedy": f"{greedy_values[tier.name]:,}",
+            "optimal": _value_and_bound(tier),
+        }
+    return cells | {"victims": f"{len(greedy.evictions):,} / {len(plan.evictions):,}"}
+
+
+def _value_and_bound(tier: Tier) -> str:
+    return f"{tier.value:,} (no bound)" if tier.bound is None else f"{tier.value:,} ({tier.bound:,})"
 
 
 def search_seconds(plan: Plan) -> float:
@@ -45,13 +62,14 @@ def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     solved = solve_round(snapshot, SolveOptions(time_limit=seconds))
     plan = solved.plan
     share = "proven" if plan.status == "OPTIMAL" else f"{search_seconds(plan) / seconds:.0%}"
-    row = {"took": plan.stats.wall_seconds, "share": share, "short": "none", "side": ""}
-    if tier := next(filter(is_short, plan.tiers), None):
+    row = {"took": plan.stats.wall_seconds, "share": share, "short": "none", "side": "–"}
+    row |= compare_with_greedy(plan, solve_greedy(snapshot))
+    if tier := next(filter(has_wide_gap, plan.tiers), None):
         position = plan.tiers.index(tier)
         options = SolveOptions(time_limit=seconds, tiers=position + 1, seed=1)
         longer = solve_round(snapshot, options, known=solved.outcome, like=solved.cluster).plan
         row |= {
-            "short": f"`{tier.name}` {tier.value:,} ({tier.bound:,})",
+            "short": f"`{tier.name}` {_value_and_bound(tier)}",
             "side": weak_side(plan, longer, position),
         }
     return row
@@ -62,8 +80,14 @@ GAPS = register(
         name="gaps",
         title="Contested clusters",
         description="""
-Fleets of seed 0, and a production cluster of seed 1. A tier is *short* if its gap exceeds one, and 1 % for
-placements or 5 % otherwise. Its weak side is what improves when the search continues for as long again.""",
+Rounds with several priorities and preemption: [generated](reference/generators.md) fleets of seed 0, and a
+production cluster of seed 1.
+
+- *First difference* is the first tier in which greedy and kubestow differ. Their values in it follow.
+- *Searching* is the share of the time limit that the search got, unless every tier is proven.
+- A gap is *wide* if it exceeds one, and 1 % for placements or 5 % for violations and evictions. The last
+  column says what improves if the search continues for as long again: that tier's plan, its bound, or a
+  higher tier.""",
         cases=tuple(
             {"shape": shape, "nodes": nodes, "seconds": seconds}
             for nodes, seconds in ((200, 30.0), (1000, 60.0))
@@ -75,9 +99,13 @@ placements or 5 % otherwise. Its weak side is what improves when the search cont
             Column("shape", "{shape}"),
             Column("nodes", "{nodes:,}"),
             Column("s", "{took:.0f} of {seconds:g}"),
-            Column("search", "{share}"),
-            Column("first short tier (bound)", "{short}"),
-            Column("weak side", "{side}"),
+            Column("first difference", "{difference}"),
+            Column("greedy", "{greedy}"),
+            Column("kubestow (bound)", "{optimal}"),
+            Column("victims, greedy / kubestow", "{victims}"),
+            Column("searching", "{share}"),
+            Column("first wide gap (bound)", "{short}"),
+            Column("more time improves", "{side}"),
         ),
     )
 )

@@ -71,7 +71,11 @@ OPENB = register(
         title="The openb trace",
         description="""
 The first n nodes of a seeded shuffle, with 1.3 times their share of the pods, so that not all fit. The
-last row is the unmodified trace.""",
+last row is the unmodified trace. *GPUs* are [summed per node or modelled as devices](openb.md).
+
+Three direct models run on the second row only, so their other cells are empty: CP-SAT with a Boolean per pod
+and node, CP-SAT with counts of equivalent pods, and an integer program in HiGHS. They get the same time and
+2 threads, and their plans are replayed.""",
         cases=(
             case(76, 1, 30.0),
             case(304, 1, 30.0, rivals=True),

@@ -7,10 +7,10 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
 
-from kubestow import __version__
 from kubestow.models.output_file import write_file
 
 from .registry import BenchSpec
+from .revision import UNKNOWN
 
 PAGE: Final = Path(__file__).resolve().parent.parent / "docs" / "benchmarks.md"
 
@@ -21,12 +21,13 @@ IMAGES: Final = PAGE.parent / "img"
 def section(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> str:
     """Return a benchmark's section in Markdown, without its markers."""
     partial_note = "" if len(rows) >= len(spec.cases) else f", {len(rows)} of {len(spec.cases)} cases"
+    revisions = " and ".join(dict.fromkeys(row.get("revision", UNKNOWN) for row in rows))
     lines = [
         f"## {spec.title}",
         "",
         spec.description.strip(),
         "",
-        f"`python -m benchmarks {spec.name} --write`, {environment_summary()}{partial_note}:",
+        f"`python -m benchmarks {spec.name} --write`, {revisions}, {environment_summary()}{partial_note}:",
         "",
         *table(spec, rows),
     ]
@@ -56,10 +57,10 @@ def _table_line(cells: Sequence[str], widths: Sequence[int]) -> str:
 
 
 def environment_summary() -> str:
-    """Describe the version and hardware of this run."""
+    """Describe the hardware and software of this run."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
     software = f"Python {platform.python_version()}, numpy {version('numpy')}"
-    return f"kubestow {__version__}, {cores} cores of {cpu_model()}, {software}"
+    return f"{cores} cores of {cpu_model()}, {software}"
 
 
 def cpu_model(cpuinfo: Path = Path("/proc/cpuinfo")) -> str:

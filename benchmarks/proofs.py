@@ -153,12 +153,16 @@ WRONG_ROWS = register(
         name="mutants",
         title="Wrong rows",
         description="""
-One kind of row of the node relaxation is broken at a time. The table has the first of 60 mid-size seeds on
-which the verifier rejects a bound, and the first on which a known plan beats one.""",
+One kind of row (linear constraint) of the node relaxation is made too strict at a time. The table has the
+first of 60 mid-size rounds, counted from 0, on which each check notices a false bound.""",
         cases=({"rounds": 60},),
         quick_cases=({"rounds": 0},),
         measure=measure_mutants,
         table_rows=lambda rows: [mutant for row in rows for mutant in row["mutants"]],
-        columns=(Column("error", "{error}"), Column("veto", "{veto}"), Column("bound test", "{test}")),
+        columns=(
+            Column("error", "{error}"),
+            Column("verifier rejects it", "{veto}"),
+            Column("a known plan beats it", "{test}"),
+        ),
     )
 )

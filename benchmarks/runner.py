@@ -15,6 +15,7 @@ from kubestow.models.output_file import write_file
 
 from . import load_all
 from .registry import BenchSpec, Case
+from .revision import describe_revision
 
 RESULTS: Final = Path(__file__).resolve().parent / "results"
 """The rows of full runs, in one file per benchmark, so that a run can be resumed."""
@@ -24,7 +25,8 @@ def run(spec: BenchSpec, *, quick: bool = False, resume: bool = False) -> Iterat
     """Measure the cases of a benchmark and yield each row when it is done.
 
     Each case runs in a fresh process, with cold caches and a separate peak memory. `quick` runs the small
-    cases instead and stores nothing. `resume` reuses the rows of an earlier run.
+    cases instead and stores nothing. Other rows record their `revision`, and `resume` reuses the stored ones
+    of the current revision.
     """
     if quick:
         for case in spec.quick_cases:
@@ -36,9 +38,9 @@ def run(spec: BenchSpec, *, quick: bool = False, resume: bool = False) -> Iterat
     if not resume:
         file.unlink(missing_ok=True)
     for case in spec.cases:
-        row = stored.get(_key(case))
-        if row is None:
-            row = _run_in_process(spec, case)
+        row, revision = stored.get(_key(case)), describe_revision()
+        if row is None or row.get("revision") != revision:
+            row = {**_run_in_process(spec, case), "revision": revision}
             earlier = file.read_text() if file.exists() else ""
             write_file(file, earlier + json.dumps({"case": _key(case), "row": row}) + "\n")
         yield row

@@ -128,8 +128,7 @@ def test_files_are_written_through_atomic_helper():
     ]
     benchmarks = (ROOT / "benchmarks").rglob("*.py")
     writers = [path.name for path in benchmarks if re.search(direct_write, path.read_text(encoding="utf-8"))]
-    # This one runs in another environment, which lacks kubestow.
-    assert writers == ["rebalancer_worker.py"]
+    assert writers == []
 
 
 def modules_matching(pattern):

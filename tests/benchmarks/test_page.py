@@ -1,6 +1,8 @@
 """The benchmarks still run, and each writes only its own section of the page."""
 
 import importlib
+import itertools
+import os
 import re
 import subprocess
 import sys
@@ -107,12 +109,72 @@ def test_unknown_benchmark_exits_2(benchmarks):
     assert "no benchmark 'nothing'; there are baseline" in result.stderr
 
 
-def test_tables_name_version_and_cpu(benchmarks, tmp_path):
+def test_tables_name_the_cpu(benchmarks, tmp_path):
     page = importlib.import_module("benchmarks.page")
     (tmp_path / "cpuinfo").write_text("model : 1\nmodel name : Example 9000\n")
     assert page.cpu_model(tmp_path / "cpuinfo") == "Example 9000"
-    assert f"kubestow {kubestow.__version__}," in page.environment_summary()
     assert page.cpu_model() in page.environment_summary()
+
+
+@pytest.mark.parametrize(
+    "changed, suffix",
+    [
+        ("docs/img/figure.svg", ""),
+        ("README.md", ""),
+        ("tests/test_new.py", ""),
+        ("solver/api.py", " with uncommitted changes"),
+        ("solver/untracked.py", " with uncommitted changes"),
+        ("benchmarks/gaps.py", " with uncommitted changes"),
+    ],
+)
+def test_revision_names_the_commit_and_marks_changed_code(benchmarks, tmp_path, monkeypatch, changed, suffix):
+    def git(*arguments):
+        identity = ["-c", "user.name=test", "-c", "user.email=test@example.com"]
+        return subprocess.check_output(["git", *identity, *arguments], cwd=tmp_path, text=True)
+
+    def write(name, text):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(text)
+
+    for name in [name for name in os.environ if name.startswith("GIT_")]:
+        monkeypatch.delenv(name)  # a git hook sets these to the real repository
+    monkeypatch.setenv("GIT_CONFIG_GLOBAL", os.devnull)
+    describe_revision = importlib.import_module("benchmarks.revision").describe_revision
+    assert describe_revision(tmp_path) == "an unknown commit"
+    write("solver/api.py", "old")
+    git("init", "--quiet")
+    git("add", ".")
+    git("commit", "--quiet", "--message", "Start")
+    write(changed, "new")
+    assert describe_revision(tmp_path) == f"commit {git('rev-parse', 'HEAD')[:8]}{suffix}"
+
+
+def test_table_names_the_commit_that_measured_its_rows(benchmarks, tmp_path, monkeypatch):
+    page, runner = map(importlib.import_module, ("benchmarks.page", "benchmarks.runner"))
+    spec = benchmarks.BenchSpec("a", "A", "", ({"n": 1},), (), dict, (benchmarks.Column("run", "{run}"),))
+    runs = itertools.count()
+    monkeypatch.setattr(runner, "RESULTS", tmp_path)
+    monkeypatch.setattr(runner, "_run_in_process", lambda spec, case: {"run": next(runs)})
+
+    def resume_at(revision):
+        monkeypatch.setattr(runner, "describe_revision", lambda: revision)
+        return [row["run"] for row in runner.run(spec, resume=True)]
+
+    assert [resume_at("commit 1a"), resume_at("commit 1a"), resume_at("commit 2b")] == [[0], [0], [1]]
+    assert "--write`, commit 2b, " in page.section(spec, runner.stored_rows_in_order(spec))
+
+
+@pytest.mark.parametrize(
+    "instance, expected",
+    [
+        ("zone-spread-dead-end", ["`scheduled[priority=100]`", "5", "7 (7)", "3 / 1"]),
+        ("min-domains-three-nodes", ["none", "–", "–", "0 / 0"]),
+    ],
+)
+def test_gaps_row_compares_with_greedy_at_the_first_difference(benchmarks, instance, expected):
+    compared = kubestow.compare(instance, work_limit=5)
+    compare_with_greedy = importlib.import_module("benchmarks.gaps").compare_with_greedy
+    assert list(compare_with_greedy(compared.optimal.plan, compared.greedy.plan).values()) == expected
 
 
 @pytest.mark.slow
