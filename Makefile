@@ -144,7 +144,7 @@ release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
 roles: $(STAMP) ## bring the ClusterRoles in docs/ up to date
 	PYTHONPATH=tests $(BIN)/python -m support.docs.cluster_role
 
-support-table: $(STAMP) ## bring the support table in docs/quotas.md up to date
+support-table: $(STAMP) ## bring the tables of docs/reference/support.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.docs.support_table --write
 
 upstream-lists: $(STAMP) ## refresh tests/data/upstream from the checkouts in UPSTREAM=DIR

@@ -46,15 +46,18 @@ nav:
           - walkthrough-scheduler.md
       - keps.md
       - output.md
+      - conditional.md
       - troubleshooting.md
       - Load a cluster:
           - input.md
           - live.md
           - gangs.md
+          - workload-kinds.md
       - Diagnose pending pods:
           - explain.md
           - why.md
           - suggest.md
+          - quotas.md
       - Plan capacity:
           - fit.md
           - what-if.md
@@ -65,7 +68,6 @@ nav:
           - drain.md
           - rebalance.md
           - free-a-rack.md
-          - quotas.md
           - check.md
           - apply.md
       - Report and monitor:
@@ -100,6 +102,7 @@ nav:
       - reference/formats.md
       - reference/schemas.md
       - releases.md
+      - reference/support.md
       - reference/plugins.md
       - reference/groups.md
       - reference/dra.md

@@ -176,7 +176,7 @@ harmless_option = click.option(
     "--assume-harmless",
     metavar="NAME",
     multiple=True,
-    help="Raise no condition for this unmodelled key, field or kind. May be repeated.",
+    help="Raise no condition for this unmodelled key, field or kind (docs/conditional.md). May be repeated.",
 )
 input_options = options(
     click.option(

@@ -19,7 +19,9 @@ cluster_options = options(
     click.option("--kubeconfig", metavar="FILE", help="The kubeconfig file.  [default: as kubectl]"),
 )
 kinds_option = click.option(
-    "--kinds", metavar="FILE", help="Also list the kinds that this file's WorkloadKind objects describe."
+    "--kinds",
+    metavar="FILE",
+    help="Also list the kinds that this file's WorkloadKind objects describe (docs/workload-kinds.md).",
 )
 live_options = options(
     click.option(

@@ -46,7 +46,7 @@ class PodClaims:
 
         Raises
         ------
-        ClaimProblem
+        UnusableClaimError
             If one is missing, is being deleted, or is another pod's.
         """
         claims: list[PodClaim] = []

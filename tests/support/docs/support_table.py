@@ -1,6 +1,6 @@
-"""The support table in docs/quotas.md.
+"""The support tables in docs/reference/support.md.
 
-To update it:
+To update them:
 
     PYTHONPATH=tests python -m support.docs.support_table --write
 """
@@ -10,13 +10,19 @@ from kubestow.models.ecosystem.projects import PROJECTS
 from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
 
-PAGE = ROOT / "docs/quotas.md"
+PAGE = ROOT / "docs/reference/support.md"
 MARK = "support"
-ANSWERS = ("evictions", "purchases", "simulations")
+HEADINGS = {
+    "unmodelled": "Conditional if set",
+    "partial": "Conditional in some states",
+    "evictions": "Conditional in evictions",
+    "purchases": "Conditional in purchases",
+    "simulations": "Conditional in simulations",
+}
 
 
-def cell(project, level):
-    """List a project's names of one level of support: fields by kind, keys by prefix, then kinds."""
+def project_names(project, level):
+    """Group a project's names of one level of support: fields by kind, keys by prefix, then kinds."""
     groups = {kind.partition(".")[0]: names.listed(level) for kind, names in project.fields.items()}
 
     # Fields that all kinds have, perhaps below a prefix, are listed once.
@@ -26,44 +32,44 @@ def cell(project, level):
     first = next(iter(groups.values()), [])
     common = [p for p in first if all(any(is_covered(q, [p]) for q in paths) for paths in groups.values())]
     if len(groups) > 1:
-        groups = {"each kind's": common} | {
+        groups = {"Every kind": common} | {
             k: [p for p in v if not is_covered(p, common)] for k, v in groups.items()
         }
     for key in project.keys.listed(level):
         prefix, slash, name = key.rpartition("/")
-        groups.setdefault(prefix + slash or "the key", []).append(name)
-    groups["any"] = [kind.partition(".")[0] for kind in project.kinds.listed(level)]
-    return "; ".join(f"{title} `{'`, `'.join(names)}`" for title, names in groups.items() if names)
+        groups.setdefault(f"Keys under `{prefix}/`" if slash else "Keys", []).append(name)
+    return groups | {"Kinds": project.kinds.listed(level)}
 
 
-def table():
-    lines = [
-        "| Project | Names modelled, harmless | Conditional in some states or answers | Conditional if set |",
-        "|---|---|---|---|",
-        f"| Kubernetes {KUBERNETES_KINDS.version} |  "
-        f"| {len(KUBERNETES.listed('simulations'))} in simulations "
-        f"| the fields `{'`, `'.join(KUBERNETES.listed('unmodelled'))}` |",
-    ]
+def lists(groups_by_level):
+    """Yield the lines of a list for each level of support that has names."""
+    for level, groups in groups_by_level.items():
+        if items := [f"- {title}: `{'`, `'.join(names)}`" for title, names in groups.items() if names]:
+            yield from (f"{HEADINGS[level]}:", "", *items, "")
+
+
+def sections():
+    lines = ["", f"## Kubernetes {KUBERNETES_KINDS.version}", ""]
+    lines += lists({level: {"Fields": KUBERNETES.listed(level)} for level in HEADINGS})
     for project in (item for item in PROJECTS if item is not KUBERNETES_KINDS):
         levels = [
             level
             for names in (*project.fields.values(), project.keys, project.kinds)
             for level in names.support.values()
         ]
-        answers = [f"{levels.count(level)} in {level}" for level in ANSWERS if level in levels]
-        cells = (
-            f"{project.name} {project.version}".strip(),
-            f"{levels.count('modelled')}, {levels.count('harmless')}",
-            "; ".join(filter(None, [cell(project, "partial"), *answers])),
-            cell(project, "unmodelled"),
-        )
-        lines.append(f"| {' | '.join(cells)} |")
-    return "\n".join(["", *lines, "", ""])
+        lines += [f"## {project.name} {project.version}".strip(), ""]
+        if "modelled" in levels or "harmless" in levels:
+            lines += [
+                f"Modelled names: {levels.count('modelled')}. Harmless: {levels.count('harmless')}.",
+                "",
+            ]
+        lines += lists({level: project_names(project, level) for level in HEADINGS})
+    return "\n".join([*lines, ""])
 
 
 def updated_page(page):
-    """Return the page with its table up to date."""
-    return replace_between_marks(page, MARK, table())
+    """Return the page with its tables up to date."""
+    return replace_between_marks(page, MARK, sections())
 
 
 if __name__ == "__main__":

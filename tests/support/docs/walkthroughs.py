@@ -14,7 +14,9 @@ from tempfile import TemporaryDirectory
 
 from support.paths import ROOT
 
-WALKTHROUGHS = [*sorted((ROOT / "docs").glob("walkthrough-*.md")), ROOT / "docs/check.md"]
+WALKTHROUGHS = [
+    page for page in sorted(ROOT.glob("docs/*.md")) if "```shell-session" in page.read_text("utf-8")
+]
 BLOCK = re.compile(r'(?s)```(?:\w+ title="(?P<file>[^"]+)"|shell-session)\n(?P<text>.*?)```')
 FIGURES = {"gap.svg": "study-sweep.svg"}
 """The figures that walk-throughs produce, and the names of their copies in docs/img."""

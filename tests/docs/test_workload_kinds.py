@@ -1,0 +1,18 @@
+"""docs/workload-kinds.md matches the code."""
+
+import re
+
+import pytest
+from support.paths import ROOT
+
+from kubestow.models.kubernetes.workload_kinds import PodSetPaths, WorkloadKindSpec
+
+SPEC, _, POD_SETS = (ROOT / "docs/workload-kinds.md").read_text(encoding="utf-8").partition("### Pod sets")
+
+
+@pytest.mark.parametrize(
+    "model, text", [(WorkloadKindSpec, SPEC), (PodSetPaths, POD_SETS)], ids=["spec", "pod set"]
+)
+def test_table_lists_exactly_the_fields(model, text):
+    documented = re.findall(r"`(\w+)`", " ".join(re.findall(r"(?m)^\| (`[^|]+)", text)))
+    assert sorted(documented) == sorted(field.alias for field in model.model_fields.values())
