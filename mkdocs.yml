@@ -100,6 +100,7 @@ nav:
       - reference/python.md
       - reference/plugin-inputs.md
       - reference/formats.md
+      - reference/certificate-format.md
       - reference/schemas.md
       - releases.md
       - reference/support.md

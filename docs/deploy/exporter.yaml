@@ -154,7 +154,7 @@ spec:
           type: RuntimeDefault
       containers:
       - name: exporter
-        # The image needs kubestow[exporter] and kubectl
+        # The image needs kubestow[exporter], its compiled search and kubectl: see docs/exporter.md
         image: registry.example.com/kubestow:latest
         command: [kubestow]
         args: [exporter, --live, --listen=:9899, --interval=5m, --time-limit=60, --workers=2]

@@ -1,7 +1,7 @@
 """Node-by-node certificates (version 3) prove valid bounds, and cannot prove invalid ones.
 
 A certificate gives multipliers to named *rows*, which are linear constraints that every plan satisfies.
-docs/certificates.md, "Format", lists the rows.
+docs/reference/certificate-format.md lists the rows.
 """
 
 import random
@@ -252,7 +252,7 @@ def test_certificate_without_one_unconditional_case_is_refused(solution, edit):
 
 
 def test_documented_multipliers_prove_the_bound_and_no_tighter_one(solution):
-    """The example of docs/certificates.md proves 6 evictions: 3 for each of the 2 large pods that fit."""
+    """The example of the certificate format proves 6 evictions: 3 for each of the 2 large pods that fit."""
     *above, tier = solution.plan.tiers[:3]
     assert (tier.name, tier.bound) == ("evicted[priority=9,victim=0]", 6)
     verifier = NodeVerifier(build_cluster(FULL.snapshot))
