@@ -57,6 +57,7 @@ def test_every_page_section_belongs_to_benchmark(benchmarks):
         begin, end = f"<!-- benchmark: {spec.name} -->", f"<!-- end: {spec.name} -->"
         section = text.partition(begin)[2].partition(end)[0]
         assert spec.title in section
+        assert spec.description.strip() in section
         assert f"python -m benchmarks {spec.name} --write" in section
 
 
