@@ -10,6 +10,7 @@ A *victim class* holds the running pods of one node whose eviction costs and fre
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -187,28 +188,29 @@ def _pod_class(
     cluster = problem.cluster
     info = cluster.pods[pods[0]]
     demand = resource_demand(cluster, info.index)
-    pod_class = PodClass(
+    with_limit = partial(
+        PodClass,
         index=index,
         pods=pods,
         priority=info.priority,
         preempts=info.preempts,
         request=np.array(demand or [0] * len(cluster.resources), dtype=cluster.dtype),
         checks_resources=demand is not None,
-        mask=static_mask,
-        limit=np.multiply(static_mask, len(pods), dtype=np.int64),
         served_by_devices={
             cluster.resource_index[name]: ~nodes_with_allocatable(cluster, name)
             for name in device_backed_resources(cluster, info.index)
         },
     )
+    pod_class = with_limit(mask=static_mask, limit=np.multiply(static_mask, len(pods), dtype=np.int64))
     for family in ENCODERS:
         limit = family.limit(problem, pod_class)
         if limit is not None:
-            limit = np.minimum(pod_class.limit, np.maximum(limit, 0)).astype(np.int64, copy=False)
-            pod_class = replace(pod_class, limit=limit, mask=limit > 0)
+            limit = np.minimum(pod_class.limit, limit).astype(np.int64, copy=False)
+            np.maximum(limit, 0, out=limit)
+            pod_class = with_limit(mask=limit > 0, limit=limit)
     # No limit exceeds the number of pods, and a narrow copy is much faster to hash.
     limit = pool.shared(pod_class.limit, key=pod_class.limit.astype(np.min_scalar_type(len(pods))))
-    return replace(pod_class, limit=limit, mask=pool.shared(pod_class.mask))
+    return with_limit(mask=pool.shared(pod_class.mask, key=np.packbits(pod_class.mask)), limit=limit)
 
 
 def _preemptor_reach(
@@ -248,6 +250,7 @@ def _preemptible_classes(
     pods_by_key: dict[_VictimKey, list[int]] = {}
     node_of, evicts_below = state.node_of.tolist(), reach.evicts_below.tolist()
     has_custom_tiers = bool(custom_tiers(cluster))
+    is_occupying = occupying_pods(cluster).tolist()
     for number, i in enumerate(cluster.bound):
         if number % _PODS_PER_REPORT == 0:
             listener("finding victims: pods", number, len(cluster.bound))
@@ -273,7 +276,7 @@ def _preemptible_classes(
             info.usage,
             info.min_priority_to_violate_pdb,
             info.terminating,
-            bool(occupying_pods(cluster)[i]),
+            is_occupying[i],
             min_evictor_priority,
             claims.get(i, ()),
             has_custom_tiers and _tier_traits(cluster, i),

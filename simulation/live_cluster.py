@@ -21,6 +21,7 @@ from ..framework.definitions import names
 from ..framework.definitions.arrays import Ints
 from ..framework.index.caches import Dependency, invalidate
 from ..framework.index.cluster import Cluster
+from ..framework.index.matchers import CountClassMembers
 from ..framework.index.queue_order import queue_key
 from ..framework.index.taints import HARD_EFFECTS
 from ..framework.state.counters import Counters
@@ -326,7 +327,7 @@ class LiveState(State):
         self.pod_count = renumbered(self.pod_count)
         old_pods_on = self._pods_on
         self._pods_on = [old_pods_on[source] if source >= 0 else () for source in sources.tolist()]
-        self._counters = Counters(self.cluster.count_class_of, len(sources))
+        self._counters = Counters(CountClassMembers(self.cluster.count_class_of), len(sources))
         self.dirty_nodes = DirtyNodes()
         # Node numbers change, so go through `State`, whose methods also advance `nominations_version`.
         nominated = dict(self.nominated)
@@ -345,7 +346,7 @@ class LiveState(State):
         """Extend the state to the cluster's new, empty slots."""
         self.node_of = np.concatenate([self.node_of, np.full(slots, -1, dtype=self.node_of.dtype)])
         self.terminating = np.concatenate([self.terminating, np.zeros(slots, dtype=np.bool_)])
-        self._counters.register_pods(self.cluster.count_class_of)
+        self._counters.register_pods(CountClassMembers(self.cluster.count_class_of))
         # Rebuild the nominations for the new number of pods. They do not change, so their version stays.
         nominated = dict(self.nominated)
         self.nominations = Nominations(self.cluster)
@@ -354,7 +355,7 @@ class LiveState(State):
 
     def forget_counts(self) -> None:
         """Reset the counts and per-node results after nodes have changed."""
-        self._counters = Counters(self.cluster.count_class_of, len(self.pod_count))
+        self._counters = Counters(CountClassMembers(self.cluster.count_class_of), len(self.pod_count))
         self.dirty_nodes = DirtyNodes()
 
     def fork(self, cluster: LiveCluster) -> "LiveState":

@@ -170,9 +170,13 @@ def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, V
     freed = attempt.victims.evictable_usage  # the last row is the number of evictable pods
     potential = attempt.victims.on(nodes)
     pods, positions = potential.pods, potential.positions
-    usage = np.ones((len(requests.rows) + 1, len(pods)), dtype=np.int64)  # the last row is for pod slots
-    usage[:-1] = attempt.state.cluster.usage.take(pods, axis=0).T[requests.row_index]
+    usage = attempt.state.cluster.usage.take(pods, axis=0).T[requests.row_index]
     spare = spare_capacity(attempt, freed, nodes)
+    n_evictable = freed[-1].take(nodes)
+    if len(usage) and not np.count_nonzero(spare[-1] < n_evictable):  # usually no node lacks pod slots
+        usage, spare = np.ascontiguousarray(usage), spare[:-1]
+    else:
+        usage = np.concatenate((usage, np.ones((1, len(pods)), dtype=np.int64)))
     for capacity in attempt.capacities:  # each adds a row, like one more resource
         amounts = capacity.usage[pods][None]
         usage = np.concatenate((usage, amounts))
@@ -183,7 +187,7 @@ def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, V
     # A node is usable if it has no forced victim, or if that victim is among the evictable pods.
     usable = forced < 0
     usable[positions[is_forced]] = True
-    fits: Bools = usable & (freed[-1, nodes] > 0) & (spare >= 0).all(axis=0)
+    fits: Bools = usable & (n_evictable > 0) & np.logical_and.reduce(spare >= 0)
     is_victim = fits[positions]
     may_stay = (is_victim & ~is_forced).nonzero()[0]
     _reprieve(is_victim, may_stay, positions, usage, spare)
@@ -221,6 +225,18 @@ def spare_capacity(
     return spare
 
 
+def fits_without_victims(attempt: DryRunInputs) -> Bools:
+    """Return the nodes with enough capacity for the preemptor once all lower-priority pods are gone."""
+    state, requests, victims = attempt.state, attempt.requests, attempt.victims
+    if attempt.i in state.nominated:  # it ignores its own nomination
+        return np.asarray((spare_capacity(attempt, victims.usage, slice(None)) >= 0).all(axis=0))
+    free = victims.max_free(state, attempt.i)
+    fits: Bools = free[-1] > 0
+    for r, amount in zip(requests.rows, requests.amounts, strict=True):
+        fits &= free[r] >= amount
+    return fits
+
+
 def _prefix_sums(values: Ints) -> Ints:
     """Return the sums of the first 0 to M columns of int64[R, M]."""
     totals = np.zeros((len(values), values.shape[1] + 1), dtype=np.int64)
@@ -240,7 +256,7 @@ def _sum_by_position(values: Ints, positions: Ints, size: int) -> Ints:
 def _reprieve(is_victim: Bools, candidates: Ints, positions: Ints, usage: Ints, spare: Ints) -> None:
     """Reprieve pods in turn if the preemptor still fits.
 
-    Each step drops the pods that no longer fit, then reprieves the longest prefix that fits on each node.
+    Each step reprieves the longest prefix that fits on each node, then drops the pods that no longer fit.
 
     Parameters
     ----------
@@ -251,18 +267,25 @@ def _reprieve(is_victim: Bools, candidates: Ints, positions: Ints, usage: Ints, 
     positions : int64[M]
     usage : int64[R, M]
     spare : int64[R, K]
-        The capacity left after removing all pods and placing the preemptor; updated in place.
+        The capacity left after removing all pods and placing the preemptor.
     """
-    while True:
-        fits_alone = (usage.take(candidates, axis=1) <= spare.take(positions[candidates], axis=1)).all(axis=0)
-        candidates = candidates[fits_alone]
-        if not candidates.size:
-            return
+    all_positions = np.arange(spare.shape[1])
+    while candidates.size:
         node_positions, amounts = positions[candidates], usage.take(candidates, axis=1)
         totals = _prefix_sums(amounts)
-        # Restart the running totals at the first candidate of each node.
-        prefixes = totals[:, 1:] - totals.take(node_positions.searchsorted(node_positions), axis=1)
-        reprieved = (prefixes <= spare.take(node_positions, axis=1)).all(axis=0)
-        spare -= _sum_by_position(amounts * reprieved, node_positions, spare.shape[1])
-        is_victim[candidates[reprieved]] = False
-        candidates = candidates[~reprieved]
+        # The running totals go on from node to node, so each node's limit starts at its first candidate's.
+        first = node_positions.searchsorted(all_positions)
+        limits = spare + totals.take(first, axis=1)
+        is_blocked = np.logical_or.reduce(totals[:, 1:] > limits.take(node_positions, axis=1))
+        is_victim[candidates[~is_blocked]] = False
+        # A node's first blocked pod is a victim, and the pods before it have used up some capacity.
+        blocked = is_blocked.nonzero()[0]
+        blocked_positions = node_positions[blocked]
+        if not blocked.size:
+            return
+        first_blocked = blocked.take(blocked_positions.searchsorted(all_positions), mode="clip")
+        spare = limits - totals.take(first_blocked, axis=1)  # valid on the nodes that have a blocked pod
+        may_fit = np.logical_and.reduce(
+            amounts.take(blocked, axis=1) <= spare.take(blocked_positions, axis=1)
+        )
+        candidates = candidates[blocked[may_fit]]

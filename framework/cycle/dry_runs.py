@@ -22,7 +22,7 @@ import numpy as np
 from ..definitions.arrays import Bools, Ints
 from ..plugins.node_resources_fit import NodeResourcesFit
 from .candidate_cost import CandidateCost
-from .capacity_dry_runs import DryRunInputs, shared_runs, spare_capacity
+from .capacity_dry_runs import DryRunInputs, fits_without_victims, shared_runs
 from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
 from .potential_victims import potential_victims
@@ -79,9 +79,8 @@ def screen(
     special = np.zeros(len(nodes), dtype=np.bool_)
     if inputs is None:  # the arithmetic does not apply to this preemptor
         return Screening(hopeless=np.zeros_like(special), special=np.ones_like(special), forced=forced)
-    spare = spare_capacity(inputs, inputs.victims.usage, slice(None))  # faster than selecting most nodes
     has_victims = inputs.victims.usage[-1] > 0  # the last row counts the pods
-    has_capacity = (has_victims & (spare >= 0).all(axis=0)).take(nodes)
+    has_capacity = (has_victims & fits_without_victims(inputs)).take(nodes)
     if not has_capacity.any():
         return Screening(~has_capacity, special, forced, inputs)
     capacities = {
@@ -157,7 +156,7 @@ class DryRuns:
 
     def cheapest(self, positions: Ints) -> tuple[CandidateCost, int]:
         """Return the lowest cost among the candidates at some positions (at least one), and its position."""
-        costs = self._runs.costs[:, self._nodes[positions]]
+        costs = self._runs.costs.take(self._nodes[positions], axis=1)
         best = np.lexsort(costs[::-1])[0]
         return CandidateCost(*costs[:, best].tolist()), int(positions[best])
 

@@ -11,9 +11,8 @@ import numpy as np
 from ...models.extensions import ACTIVE
 from ..plugins import Scope
 from ..plugins.node_resources_fit import NodeResourcesFit
-from .capacity_dry_runs import spare_capacity
+from .capacity_dry_runs import fits_without_victims
 from .dry_runs import inputs_of
-from .group_victims import nodes_with_atomic_groups
 from .importance import importance_of
 
 if TYPE_CHECKING:
@@ -28,12 +27,13 @@ def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "Pd
     # PostFilter may deallocate a claim, and a failure may withdraw a nomination.
     if cluster.pods[i].pod.spec.resource_claims or i in state.nominated:
         return False
-    if ACTIVE or nodes_with_atomic_groups(cluster, state) is not None:
+    if ACTIVE:
         return False
     cycle = framework.pre_filter(state, i)
     if (inputs := inputs_of(state, i, cycle, pdb_tracker)) is None:
         return False
-    nodes = (spare_capacity(inputs, inputs.victims.usage, slice(None)) >= 0).all(axis=0)
+    # A group that is evicted as a whole can only keep some of the lower-priority pods on their nodes.
+    nodes = fits_without_victims(inputs)
     others = []
     for plugin, data in cycle.active_filters:
         if plugin.scope is Scope.NODE:

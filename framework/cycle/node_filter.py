@@ -109,20 +109,28 @@ class NodeFilter:
         The second pass is needed because a required affinity must not depend on a pod that may never arrive.
         """
         if nominated.pods or nominated.n_without_requests:
-            for plugin, fork in self._pod_dependent:
-                add_nominees(plugin, fork, nominated)
+            self._add_nominees(nominated, 1)
             status = self.check()
-            for plugin, fork in self._pod_dependent:
-                add_nominees(plugin, fork, nominated, sign=-1)
+            self._add_nominees(nominated, -1)
             if not status.ok:
                 return status
         return self.check()
 
     def passes(self, nominated: Nominees) -> bool:
         """Whether `run` succeeds."""
-        if nominated.pods or nominated.n_without_requests:
-            return self.run(nominated).ok
+        if not (nominated.pods or nominated.n_without_requests):
+            return self._passes()
+        self._add_nominees(nominated, 1)
+        passes_with_nominees = self._passes()
+        self._add_nominees(nominated, -1)
+        return passes_with_nominees and self._passes()
+
+    def _passes(self) -> bool:
         return not any(plugin.check(fork) for plugin, fork in self._forks)
+
+    def _add_nominees(self, nominated: Nominees, sign: int) -> None:
+        for plugin, fork in self._pod_dependent:
+            add_nominees(plugin, fork, nominated, sign)
 
 
 def add_nominees(plugin: FilterPlugin, fork: Any, nominated: Nominees, sign: int = 1) -> None:

@@ -66,6 +66,7 @@ class PotentialVictims:
     def __init__(self, cluster: "Cluster", priority: int) -> None:
         self.importance = importance_of(cluster)
         self._priority = priority
+        self._is_lower = (self.importance.priorities < priority).tobytes()  # by pod
         self._moment = NEVER
         # The PDB tracker as of the last call to `follow`, to find out what has changed since.
         self._pdb_moment: tuple[int, int] | None = None
@@ -74,6 +75,8 @@ class PotentialVictims:
         self._nodes_of_budget: dict[int, set[int]] = {}
         self.usage: Ints = np.zeros((len(cluster.resources) + 1, cluster.n_nodes), dtype=np.int64)
         self.evictable_usage: Ints = np.zeros_like(self.usage)
+        self._max_free: Ints = np.zeros_like(self.usage)
+        self._max_free_versions = (0, 0)  # of the state and its nominations
         self.versions: Ints = np.zeros(cluster.n_nodes, dtype=np.int64)
         # A row for each node: `_sizes` pods, of which the first `_n_violating` would break a PDB.
         self._pods: Ints = np.zeros((cluster.n_nodes, 0), dtype=np.int64)
@@ -114,8 +117,24 @@ class PotentialVictims:
         self._last_charged_pods = charged_pods
 
     def _lower_priority_pods(self, state: "State", n: int) -> list[int]:
-        infos, priority = state.cluster.pods, self._priority
-        return [j for j in state.pods_on(n) if infos[j].priority < priority]
+        is_lower = self._is_lower
+        return [j for j in state.pods_on(n) if is_lower[j]]
+
+    def max_free(self, state: "State", i: int) -> Ints:
+        """Return the free capacity and pod slots without these pods, but with pod i's competitors.
+
+        Pod i must have this priority, and no nomination. The result (int64[R + 1, N]) is shared.
+        """
+        if self._max_free_versions != (versions := (state.version, state.nominations_version)):
+            self._max_free_versions, cluster, free = versions, state.cluster, self._max_free
+            np.subtract(cluster.allocatable, state.requested, out=free[:-1])
+            np.subtract(cluster.allowed_pods, state.pod_count, out=free[-1])
+            free += self.usage
+            if state.nominated:
+                competitors = state.nominations.competing_usage(i)
+                free[:-1] -= competitors.usage
+                free[-1] -= competitors.count
+        return self._max_free
 
     @staticmethod
     def _sum_into(table: Ints, n: int, cluster: "Cluster", pods: list[int]) -> None:

@@ -14,6 +14,7 @@ KEP-4664 for the guard.
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from ..index.caches import Dependency, cached
 from ..rules.eviction_limits import never_evict_mask
 from ..rules.queue_preemption import queue_class_of
 
@@ -23,8 +24,20 @@ if TYPE_CHECKING:
     from .pdb_tracker import PdbTracker
 
 
+@cached(Dependency.PODS, any_queue=True)
+def _has_guards(cluster: "Cluster") -> bool:
+    return any(info.min_priority_to_violate_pdb is not None for info in cluster.pods)
+
+
+@cached(Dependency.PODS, any_queue=True)
+def _has_queue_classes(cluster: "Cluster") -> bool:
+    return any(info.pod.spec.queueing for info in cluster.pods)
+
+
 def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority: int) -> list[int]:
     """Return the pods whose budgets a preemptor of this priority may not break (KEP-4664)."""
+    if not _has_guards(cluster):
+        return []
     pods = cluster.pods
     # A pod that terminates already is not evicted again.
     return [
@@ -48,7 +61,8 @@ def protected(
     protected_pods: set[int] = set()
     if never_evict is not None:
         protected_pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
-    protected_pods.update(j for j in lower if queue_class_of(cluster, j))
+    if _has_queue_classes(cluster):
+        protected_pods.update(j for j in lower if queue_class_of(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}
     if guarded:

@@ -354,6 +354,11 @@ class Cluster:
         """Stores the per-node arrays that many classes have in common."""
         return _array_pool(self)
 
+    @property
+    def count_class_members(self) -> CountClassMembers:
+        """Lists the pods that a matcher counts."""
+        return _count_class_members(self)
+
     def matched_pods(self, matcher: Matcher) -> Ints:
         """Return the pods that a matcher counts, whether bound or not; int64[K], sorted by count class."""
         pods, _weights = _count_class_members(self).of(matcher)

@@ -13,13 +13,15 @@ count classes and L the number of label classes.
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 import numpy as np
 
 from ...models.kubernetes.label_index import LabelIndex
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ..definitions.arrays import Bools, Ints
+
+_FEW_PODS: Final = 32
 
 
 class LabelClass(NamedTuple):
@@ -160,19 +162,40 @@ class CountClassMembers:
         The count class of each of the P pods.
     """
 
-    __slots__ = ("_members", "count_class_of")
+    __slots__ = ("_few", "_members", "count_class_of")
 
     def __init__(self, count_class_of: Ints) -> None:
         self.count_class_of = count_class_of
         self._members: tuple[Ints, Ints, Ints] | None = None
+        self._few: dict[int, list[tuple[int, int]] | None] = {}  # by the matcher's number
+
+    def _index(self) -> tuple[Ints, Ints, Ints]:
+        """Return the pods sorted by count class, and the end and the size of each class's slice of them."""
+        if self._members is None:
+            sizes = np.bincount(self.count_class_of)
+            self._members = self.count_class_of.argsort(kind="stable"), sizes.cumsum(), sizes
+        return self._members
+
+    def if_few(self, matcher: Matcher) -> list[tuple[int, int]] | None:
+        """Return the result of `of` as shared pairs, if they are so few that a loop beats arrays."""
+        if matcher.number not in self._few:
+            pods, ends, sizes = self._index()
+            pairs: list[tuple[int, int]] | None = []
+            for count_class, weight in matcher.weight_by_count_class.items():
+                end, size = ends.item(count_class), sizes.item(count_class)
+                if pairs is None or len(pairs) + size > _FEW_PODS:
+                    pairs = None
+                    break
+                pairs += [(pod, weight) for pod in pods[end - size : end].tolist()]
+            self._few[matcher.number] = pairs
+        return self._few[matcher.number]
 
     def of(self, matcher: Matcher) -> tuple[Ints, Ints]:
         """Return the pods that count for a matcher, by count class, and their weights; int64[K] both."""
-        if self._members is None:
-            sizes = np.bincount(self.count_class_of)
-            # The pods sorted by count class, and the end and the size of each class's slice of them.
-            self._members = self.count_class_of.argsort(kind="stable"), sizes.cumsum(), sizes
-        pods, ends, sizes = self._members
+        if (pairs := self.if_few(matcher)) is not None:
+            table = np.array(pairs, dtype=np.int64).reshape(-1, 2)
+            return table[:, 0], table[:, 1]
+        pods, ends, sizes = self._index()
         sizes = sizes[matcher.count_classes]
         # Concatenate the slices of the matching classes: shift each output position to its place in `pods`.
         offsets = (ends[matcher.count_classes] - sizes.cumsum()).repeat(sizes)

@@ -35,7 +35,7 @@ from ..definitions import names
 from ..definitions.status import Code
 from ..index.shortfalls import Shortfall
 from ..volumes.attachments import Attached, PodAttachments, attachments_of
-from ..volumes.pod_volumes import volume_counts, with_volumes
+from ..volumes.pod_volumes import NOTHING, uses_of, volume_counts, with_volumes
 from .base import FilterPlugin, NodeCapacity, Verdicts
 
 if TYPE_CHECKING:
@@ -98,8 +98,8 @@ class NodeVolumeLimits(FilterPlugin):
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
     def is_state_independent(self, i: int) -> bool:
-        """Whether the pod has no volumes."""
-        return not self.cluster.pods[i].pod.spec.volumes
+        """Whether the pod has no volumes that affect scheduling."""
+        return uses_of(self.cluster).of(i) is NOTHING
 
     def pre_filter(self, state: "State", i: int) -> _Incoming | None:
         """Return the pod's volumes of drivers with a limit; skip a pod that has none."""
@@ -128,6 +128,8 @@ class NodeVolumeLimits(FilterPlugin):
 
     def possible_nodes(self, i: int) -> "Bools | None":
         """Return the nodes on which every driver is installed that must be; None for all."""
+        if uses_of(self.cluster).of(i) is NOTHING:
+            return None
         absent = self._lacks_driver(attachments_of(self.cluster).exclusive_and_shared(i))
         return ~absent if absent.any() else None
 

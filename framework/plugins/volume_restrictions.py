@@ -21,7 +21,7 @@ from ..definitions.status import Code, Status
 from ..index.shortfalls import Shortfall, format_pod_names
 from ..volumes.claims import not_found
 from ..volumes.disks import Disk, conflict
-from ..volumes.pod_volumes import uses_of, with_volumes
+from ..volumes.pod_volumes import NOTHING, uses_of, with_volumes
 from ..volumes.storage import storage_of
 from .base import FilterPlugin, Verdicts
 
@@ -66,8 +66,8 @@ class VolumeRestrictions(FilterPlugin):
     codes: ClassVar[tuple[Code, ...]] = (Code.SUCCESS, Code.UNSCHEDULABLE, Code.UNSCHEDULABLE)
 
     def is_state_independent(self, i: int) -> bool:
-        """Whether the pod has no volumes."""
-        return not self.cluster.pods[i].pod.spec.volumes
+        """Whether the pod has no volumes that affect scheduling."""
+        return uses_of(self.cluster).of(i) is NOTHING
 
     def pre_filter(self, state: "State", i: int) -> _VolumeConflicts | Status | None:
         """Find conflicting pods; skip a pod without disks whose exclusive claims are unused."""

@@ -42,15 +42,14 @@ class Counters:
 
     Parameters
     ----------
-    count_class_of : int64[P]
-        The count class of each pod.
+    members : CountClassMembers
     n_nodes : int
     """
 
     __slots__ = ("_cells", "_counters", "_keys_by_class", "_members", "_n_nodes", "_updates")
 
-    def __init__(self, count_class_of: Ints, n_nodes: int) -> None:
-        self._members = CountClassMembers(count_class_of)
+    def __init__(self, members: CountClassMembers, n_nodes: int) -> None:
+        self._members = members
         self._n_nodes = n_nodes
         self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
@@ -104,11 +103,16 @@ class Counters:
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
     ) -> Ints:
+        counts: Ints = np.zeros(self._n_nodes if bins is None else bins.size + 1, dtype=np.int64)
+        if (pairs := self._members.if_few(matcher)) is not None:
+            for pod, weight in pairs:
+                if (n := node_of.item(pod)) >= 0 and (terminating is None or not terminating[pod]):
+                    counts[n if bins is None else bins.of[n]] += weight
+            return counts
         pods, weights = self._members.of(matcher)
         nodes = node_of[pods]
         counted = nodes >= 0 if terminating is None else (nodes >= 0) & ~terminating[pods]
         positions = nodes[counted] if bins is None else np.asarray(bins.of)[nodes[counted]]
-        counts: Ints = np.zeros(self._n_nodes if bins is None else bins.size + 1, dtype=np.int64)
         np.add.at(counts, positions, weights[counted])
         return counts
 
@@ -126,6 +130,8 @@ class Counters:
         excludes_terminating : bool
             The family to update.
         """
+        if count_class not in self._keys_by_class:
+            return
         key = (count_class, excludes_terminating)
         updates = self._updates.get(key)
         if updates is None:
@@ -146,14 +152,13 @@ class Counters:
                 updates.append(_Update(counts, bin_of_node, matcher.weight_by_count_class[count_class]))
         return tuple(updates)
 
-    def register_pods(self, count_class_of: Ints) -> None:
+    def register_pods(self, members: CountClassMembers) -> None:
         """Register additional pods, which are not on any node yet."""
-        self._members = CountClassMembers(count_class_of)
+        self._members = members
 
     def copy(self) -> "Counters":
         """Return independent counters."""
-        other = type(self)(self._members.count_class_of, self._n_nodes)
-        other._members = self._members  # noqa: SLF001
+        other = type(self)(self._members, self._n_nodes)
         other._cells = self._cells  # noqa: SLF001
         other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
         other._keys_by_class = dict(self._keys_by_class)  # noqa: SLF001

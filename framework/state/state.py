@@ -132,7 +132,7 @@ class State:
         self.pod_count: Ints = np.zeros(n, dtype=np.int64)
         self.nominations = Nominations(cluster)
         self._pods_on: list[tuple[int, ...]] = [()] * n  # in order of arrival; copies share the tuples
-        self._counters = Counters(cluster.count_class_of, n)
+        self._counters = Counters(cluster.count_class_members, n)
         self.dirty_nodes = DirtyNodes()
         self.volumes = VolumeState.of(cluster)
         self.claims = ClaimState.of(cluster)
@@ -191,15 +191,7 @@ class State:
         cluster = self.cluster
         self.node_of[i] = n
         self._pods_on[n] += (i,)
-        requested, nonzero = self.requested[:, n], self.nonzero[:, n]  # views, so += updates the totals
-        requested += cluster.usage[i]
-        nonzero += cluster.nonzero[i]
-        self.pod_count[n] += 1
-        count_class = cluster.pods[i].count_class
-        # There are two sets of counters: one of all pods, and one without the terminating pods.
-        self._counters.change(count_class, n, 1, excludes_terminating=False)
-        if not self.terminating[i]:
-            self._counters.change(count_class, n, 1, excludes_terminating=True)
+        self._change_totals(i, n, 1)
         if self.volumes is not None:
             self.volumes.place(i, n)
         if self.claims is not None:
@@ -208,6 +200,20 @@ class State:
             self.quotas.place(cluster, i, n)
         self.dirty_nodes.record(n)
         self.version = next(_versions)
+
+    def _change_totals(self, i: int, n: int, by: int) -> None:
+        """Add pod i to the sums and counters of node n (by 1), or subtract it (by -1)."""
+        info, requested, nonzero = self.cluster.pods[i], self.requested, self.nonzero
+        for r, amount in enumerate(info.usage):  # a pod uses few resources, so this beats array operations
+            if amount:
+                requested[r, n] += by * amount
+        nonzero[0, n] += by * info.nonzero[0]
+        nonzero[1, n] += by * info.nonzero[1]
+        self.pod_count[n] += by
+        # There are two sets of counters: one of all pods, and one without the terminating pods.
+        self._counters.change(info.count_class, n, by, excludes_terminating=False)
+        if not self.terminating[i]:
+            self._counters.change(info.count_class, n, by, excludes_terminating=True)
 
     def remove(self, i: int, *, devices: bool = True) -> None:
         """Remove pod i from its node; it is no longer terminating either.
@@ -248,19 +254,11 @@ class State:
 
     def _leave(self, i: int) -> int:
         """Take pod i off its node, which is returned."""
-        cluster = self.cluster
         n = int(self.node_of[i])
         pods = self._pods_on[n]
         position = pods.index(i)
         self._pods_on[n] = pods[:position] + pods[position + 1 :]
-        requested, nonzero = self.requested[:, n], self.nonzero[:, n]
-        requested -= cluster.usage[i]
-        nonzero -= cluster.nonzero[i]
-        self.pod_count[n] -= 1
-        count_class = cluster.pods[i].count_class
-        self._counters.change(count_class, n, -1, excludes_terminating=False)
-        if not self.terminating[i]:
-            self._counters.change(count_class, n, -1, excludes_terminating=True)
+        self._change_totals(i, n, -1)
         if self.quotas is not None:
             self.quotas.remove(i)
         self.node_of[i] = -1

@@ -62,6 +62,20 @@ def test_incremental_totals_match_rebuilt_state(seed):
 
 
 @pytest.mark.parametrize("seed", SEEDS)
+def test_counting_few_pods_in_a_loop_matches_counting_with_arrays(seed, monkeypatch):
+    def verdicts():
+        index = build_cluster(small(seed))
+        state = State.initial(index)
+        for j in index.bound[::3]:
+            state.mark_terminating(j)
+        return [framework_for(index, i).filter_all(state, i).codes.tolist() for i in index.pending]
+
+    in_a_loop = verdicts()
+    monkeypatch.setattr("kubestow.framework.index.matchers._FEW_PODS", 0)
+    assert verdicts() == in_a_loop
+
+
+@pytest.mark.parametrize("seed", SEEDS)
 def test_single_node_and_batch_filters_agree(seed):
     state, rng = random_state(seed)
     cluster_index = state.cluster
