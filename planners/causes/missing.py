@@ -62,8 +62,8 @@ def missing_topology_label(cluster: Cluster, i: int, filters: Container[str], no
     if names.INTER_POD_AFFINITY in filters:
         rules |= {term.topology_key: "pod affinity" for term in cluster.pods[i].terms.required_affinity}
     for key, rule in rules.items():
-        labelled = cluster.domains(key).ids >= 0
-        if not labelled[nodes].any():
+        labelled = cluster.domains(key).present
+        if not (labelled & nodes).any():
             scope = "no node that they otherwise fit" if labelled.any() else "no node"
             return f"{scope} has the label {key}, which their {rule} requires"
     return ""

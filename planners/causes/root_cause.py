@@ -15,7 +15,7 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.index.caches import Dependency, cached
+from ...framework.index.caches import Dependency, cached, recently_used
 from ...framework.index.shortfalls import format_condition, format_taint
 from ...framework.plugins import FACTORIES, StaticFilter
 from ...framework.rules.composites import gang_of
@@ -39,6 +39,7 @@ from .unavailable_nodes import (
     TAINT_FILTERS,
     bootstrap_remedy,
     describe_issues,
+    describe_issues_of_mask,
     first_names,
     fitting_but_for_issues,
     likeliest_host,
@@ -105,6 +106,7 @@ _CONSTRAINTS: Final = {
     names.VOLUME_RESTRICTIONS: "a volume in use by another pod ({})",
     names.QUEUE_QUOTA: "their queue's quota",
 }
+_MAX_NODE_SETS: Final = 64
 _SUMMED: Final = "summed over their containers"
 _POD_AFFINITY: Final = "pod affinity to pods"
 # kube-scheduler's plugins report a missing object only in their messages.
@@ -221,9 +223,10 @@ def _tainted(cluster: Cluster, i: int, nodes: Bools) -> RootCause:
 
 def _with_unavailable_nodes(cause: RootCause, state: State, i: int, nodes: Bools) -> RootCause:
     """Add to a cause those of `nodes` that would take the pod but for their issues."""
-    if not (unavailable := fitting_but_for_issues(state.cluster, state, i, nodes)):
+    unavailable = fitting_but_for_issues(state.cluster, state, i, nodes)
+    if not unavailable.any():
         return cause
-    text, remedy = describe_issues(state.cluster, unavailable)
+    text, remedy = describe_issues_of_mask(state.cluster, unavailable)
     return cause._replace(text=f"{cause.text}; they would fit, but {text}", remedy=remedy or cause.remedy)
 
 
@@ -392,6 +395,35 @@ def _absent_resource_remedy(resource: str) -> str:
     return "check the resource's name and its device plugin, or add such a node"
 
 
+class _LargestAmounts(NamedTuple):
+    """The largest amounts on any of some nodes; the lists are by resource."""
+
+    allocatable: list[int]
+    free: list[int]
+    free_slots: int
+
+
+def _largest_amounts(state: State, nodes: Bools) -> _LargestAmounts:
+    """Return the largest amounts on some nodes, at least one. Many pods ask about the same nodes."""
+    cluster = state.cluster
+
+    def compute() -> _LargestAmounts:
+        allocatable = cluster.allocatable[:, nodes]
+        return _LargestAmounts(
+            allocatable.max(axis=1).tolist(),
+            (allocatable - state.requested[:, nodes]).max(axis=1).tolist(),
+            int((cluster.allowed_pods - state.pod_count)[nodes].max()),
+        )
+
+    key = state.version, np.packbits(nodes).tobytes()
+    return recently_used(_amounts_by_nodes(cluster), key, compute, _MAX_NODE_SETS)
+
+
+@cached(Dependency.NODES)
+def _amounts_by_nodes(cluster: Cluster) -> dict[tuple[int, bytes], _LargestAmounts]:
+    return {}
+
+
 def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
     """Name the resources of which `nodes`, those that passed the earlier filters, have too little.
 
@@ -409,26 +441,22 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
         if hosts := nodes_with_unhealthy_devices(state, r, demand, nodes):
             text = f"unhealthy devices: the allocatable {cluster.resources[r]} of {hosts} is below capacity"
             return RootCause("nodes", text, remedy="check the devices and the log of their device plugin")
-    if absent := [cluster.resources[r] for r, _ in checked if not cluster.allocatable[r, nodes].any()]:
+    largest = _largest_amounts(state, nodes)
+    if absent := [cluster.resources[r] for r, _ in checked if not largest.allocatable[r]]:
         remedy = "; ".join(dict.fromkeys(map(_absent_resource_remedy, absent)))
         return RootCause("size", f"none of the {eligible} offers {' or '.join(absent)}", remedy=remedy)
-    oversized = [
-        cluster.resources[r] for r, demand in checked if (cluster.allocatable[r, nodes] < demand).all()
-    ]
+    oversized = [cluster.resources[r] for r, demand in checked if largest.allocatable[r] < demand]
     if oversized:
         text = f"request more {' and '.join(oversized)} than any of the {eligible} has"
         if split := next((name for name in oversized if is_split(cluster.pods[i].pod, name)), ""):
             remedy = f"request {split} in fewer containers, which do not share it, or add a node with more"
             return RootCause("size", f"{text}, {_SUMMED}", _SUMMED, remedy)
         return _on_named_nodes(RootCause("size", text), cluster, i, nodes)
-    short = {
-        cluster.resources[r]: cluster.allocatable[r, nodes] - state.requested[r, nodes] < demand
-        for r, demand in checked
-    }
-    short["pod slots"] = state.pod_count[nodes] >= cluster.allowed_pods[nodes]
+    short = {cluster.resources[r]: largest.free[r] < demand for r, demand in checked}
+    short["pod slots"] = largest.free_slots < 1
     pinned = _names_its_node(cluster, i) or any(map(_is_node, _locations(cluster, i)))
     kind: CauseKind = "pinned" if pinned else "capacity"
-    if everywhere := [name for name, lacks in short.items() if lacks.all()]:
+    if everywhere := [name for name, lacks in short.items() if lacks]:
         # Any one of these resources explains the failure. Name the last: pod slots and extended resources
         # come after cpu, and are more informative.
         text = f"not enough free {everywhere[-1]} on {eligible}"
@@ -509,6 +537,8 @@ def _is_node(location: str) -> bool:
 def _names_its_node(cluster: Cluster, i: int) -> bool:
     """Whether a pod selects its node by name, as those of a DaemonSet do."""
     terms = _required_terms(cluster, i)
+    if not (terms or cluster.pods[i].pod.spec.node_selector):
+        return False
     names_node = [any(item.operator == "In" for item in term.match_fields) for term in terms]
     return _is_node(_selector(cluster, i)) or (bool(terms) and all(names_node))
 

@@ -65,14 +65,14 @@ def _unreserved(cluster: Cluster, i: int) -> Bools:
     return mask
 
 
-def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools) -> list[int]:
+def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools) -> Bools:
     """Return the nodes `among` some that reject pod i only because of their issues."""
     candidates = among & _unreserved(cluster, i)
     if not candidates.any():
-        return []
+        return candidates
     cycle = framework_for(cluster, i).pre_filter(state, i)
     if cycle.rejected is not None:
-        return []
+        return np.zeros_like(candidates)
     if cycle.excluded_nodes is not None:
         candidates &= ~cycle.excluded_nodes
     rejected = np.zeros_like(candidates)
@@ -82,8 +82,7 @@ def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools)
             rejected |= fails
         else:
             candidates = candidates & ~fails
-    fitting: list[int] = np.flatnonzero(candidates & rejected).tolist()
-    return fitting
+    return candidates & rejected
 
 
 def likeliest_host(cluster: Cluster, nodes: Bools) -> int:
@@ -112,6 +111,12 @@ def describe_issues(cluster: Cluster, nodes: Sequence[int]) -> tuple[str, str]:
             for n in named if issues[0] in (NOT_READY, NO_NETWORK_PLUGIN, NO_NETWORK, STARTING) else ():
                 remedies |= dict.fromkeys(_excluded_agents(cluster, n) if len(remedies) <= _MAX_NAMES else ())
     return "; ".join(clauses), "; ".join(remedies)
+
+
+@cached(Dependency.STRUCTURE, key=lambda _cluster, nodes: np.packbits(nodes).tobytes())
+def describe_issues_of_mask(cluster: Cluster, nodes: Bools) -> tuple[str, str]:
+    """Return `describe_issues` of a mask of nodes, which many pending workloads share."""
+    return describe_issues(cluster, np.flatnonzero(nodes).tolist())
 
 
 def bootstrap_remedy(cluster: Cluster, i: int, n: int) -> str:

@@ -29,7 +29,7 @@ def node_repairs(snapshot: Snapshot, pods: Container[str]) -> Iterator[NodeRepai
     unexplained[[n for n in issues if all(issue.remedy for issue in issues[n])]] = True
     helpful: dict[tuple[NodeIssue, ...], list[int]] = defaultdict(list)
     for i in {cluster.pods[i].cls: i for i in cluster.pending if cluster.pods[i].key in pods}.values():
-        for n in fitting_but_for_issues(cluster, state, i, unexplained):
+        for n in np.flatnonzero(fitting_but_for_issues(cluster, state, i, unexplained)).tolist():
             unexplained[n] = False
             helpful[issues[n]].append(n)
     for nodes in map(sorted, helpful.values()):
