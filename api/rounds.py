@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Unpack, overload
 
@@ -100,13 +101,13 @@ def solve(
         require_writable(str(export_model))
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
-    deadline = NEVER if options.work_limit else Deadline.after(options.time_limit)
     # `follow_up` makes the search leave time for `with_alternative`.
     solved = solve_round(
         cluster.snapshot,
         options,
         progress,
         follow_up=sparing_time_factor,
+        explain=partial(_explained, cluster),
         **progress_arguments(progress),
     )
     if export_model is not None and not solved.plan.stats.interrupted:
@@ -114,7 +115,7 @@ def solve(
         with output_file(str(export_model)) as file:
             file.write_bytes(content)
     plan = with_alternative(solved, options, observer(progress).watch)
-    return _solution(cluster, replace(solved, plan=plan), topology, deadline)
+    return _solution(cluster, replace(solved, plan=plan), topology)
 
 
 def greedy(
@@ -132,24 +133,27 @@ def greedy(
     options = search_options({"prefer": prefer})
     cluster = weighted(cluster_from(instance), weight_by)
     solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **progress_arguments(progress))
-    return _solution(cluster, solved, topology)
+    return _solution(cluster, replace(solved, plan=_explained(cluster, solved)), topology)
 
 
-def _solution(
-    cluster: Cluster, solved: SolvedRound, topology: bool | str, deadline: Deadline = NEVER
-) -> Solution:
-    """Add preconditions, root causes and notes to a plan; `topology` is as in `solve`."""
+def _explained(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> Plan:
+    """Add preconditions, root causes and notes to a plan."""
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.apply.unsteered import cascade_notes
+
+    plan, causes = with_preconditions(solved.plan, cluster.snapshot), pending_causes(solved)
+    on_victims = victim_notes(cluster.snapshot, plan)
+    notes = (*cluster.notes, *cascade_notes(solved, deadline), *on_victims, *plan.notes)
+    return plan.model_copy(update={"pending_causes": causes, "notes": notes})
+
+
+def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> Solution:
+    """Wrap a finished plan; `topology` is as in `solve`."""
     from ..reports.placement.domains import topology as by_domain
 
     node_label = topology if isinstance(topology, str) else None
     domains = by_domain(solved, node_label) if topology else None
-    plan = with_preconditions(solved.plan, cluster.snapshot)
-    plan = plan.model_copy(update={"pending_causes": pending_causes(solved)})
-    input_notes, on_victims = cluster.notes, victim_notes(cluster.snapshot, plan)
-    plan = with_notes_and_conditions(plan, (*input_notes, *cascade_notes(solved, deadline), *on_victims))
-    return made_from(Solution(plan, domains), cluster)
+    return made_from(Solution(with_notes_and_conditions(solved.plan, ()), domains), cluster)
 
 
 def _with_limits(cluster: Cluster, limits: EvictionLimits | None) -> Snapshot:

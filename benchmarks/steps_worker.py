@@ -56,14 +56,14 @@ def main() -> None:
 def _preference_pass(problem: "Problem", outcome: "Outcome") -> Callable[[], None]:
     """Return the search for preferences on the admissible part of an outcome, with its default time."""
     from kubestow.solver.deadline import NEVER
-    from kubestow.solver.kernel import compiler, search
+    from kubestow.solver.options import SolveOptions
     from kubestow.solver.ordering.decoding import salvage
     from kubestow.solver.plans.objective import evaluate_outcome
     from kubestow.solver.polish.candidate import EditablePlan
     from kubestow.solver.polish.relocation import relocate
     from kubestow.solver.timetable import preference_seconds
 
-    compiler.load_kernel(search, NEVER)
+    array_search.new_local_search(problem, SolveOptions(), NEVER)  # the pass reuses the search's arrays
     admissible = outcome.without_roles(
         salvage(problem, outcome.moves, outcome.allocations), outcome.allocations
     )

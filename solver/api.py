@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from .plans.outcome import Outcome, SolvedRound
+    from .round_run import Explainer
 
 __all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
 
@@ -70,6 +71,7 @@ def solve_round(
     after: SolvedRound | None = None,
     like: Cluster | None = None,
     follow_up: Callable[[Cluster], float] | None = None,
+    explain: Explainer | None = None,
 ) -> SolvedRound:
     """Solve a round as `solve` does, also returning the cluster and final state.
 
@@ -85,12 +87,15 @@ def solve_round(
     like : Cluster, optional
         A cluster with mostly the same pods, whose indexed pod data is reused.
     follow_up : callable, optional
-        Returns the time to reserve for the caller's work on a plan that evicts pods, as a multiple of the
+        Returns the time to reserve for the caller's work on a plan that violates a PDB, as a multiple of the
         time to build and replay it.
+    explain : callable, optional
+        Adds to the replayed plan, which has no bounds yet, while greedy or the final bounds may still run. It
+        gets a deadline for its optional parts.
     """
     with RoundRun(snapshot, options, watch, waited, after, like, follow_up=follow_up) as round_:
         round_.start_greedy(needs_plan=False)
-        return round_.optimal(progress, known)
+        return round_.optimal(progress, known, explain)
 
 
 def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:

@@ -1,11 +1,9 @@
-"""Estimate when greedy will end, and tell the user early if the time limit is too short for it."""
+"""Estimate when greedy will end."""
 
 from __future__ import annotations
 
-import math
 from typing import TYPE_CHECKING, Final
 
-from ..models.progress import BACKGROUND_WORK
 from .deadline import peek_clock
 
 if TYPE_CHECKING:
@@ -14,9 +12,8 @@ if TYPE_CHECKING:
     from ..models.progress import ProgressListener
 
 _INTERVAL_SECONDS: Final = 1.0
-# The estimate leaves out greedy's later passes and the search, so a limit that would do is this much longer.
-_LIMIT_MARGIN: Final = 2.0
-_LIMIT_STEP_SECONDS: Final = 10
+# The first cycles of a pass fill caches, so their rate says little.
+_MIN_SHARE_DONE: Final = 0.02
 
 
 class GreedyPace:
@@ -36,30 +33,9 @@ class GreedyPace:
         now = peek_clock()
         if phase != self._phase:
             self._phase, self._phase_start = phase, now
-        if done and now - max(self._reported_at, self._phase_start) >= _INTERVAL_SECONDS:
+        if (
+            done > _MIN_SHARE_DONE * total
+            and now - max(self._reported_at, self._phase_start) >= _INTERVAL_SECONDS
+        ):
             self._reported_at = now
             self._report(now + (now - self._phase_start) * (total - done) / done)
-
-
-def sufficient_limit(fixed_seconds: float) -> int:
-    """Return a time limit that leaves time to search, if the steps that always run take some seconds."""
-    return math.ceil(_LIMIT_MARGIN * fixed_seconds / _LIMIT_STEP_SECONDS) * _LIMIT_STEP_SECONDS
-
-
-class ShortLimitNotice:
-    """A remark in the progress line, until `close`."""
-
-    def __init__(self) -> None:
-        self._text = ""
-
-    def show(self, fixed_seconds: float) -> None:
-        """Say that the limit is too short, and which one would do."""
-        self.close()
-        self._text = (
-            f"too little time for this input: --time-limit {sufficient_limit(fixed_seconds)} would do"
-        )
-        BACKGROUND_WORK[self._text] = lambda: True
-
-    def close(self) -> None:
-        """Remove the remark."""
-        BACKGROUND_WORK.pop(self._text, None)

@@ -11,11 +11,11 @@ Only the messages of unscheduled pods are omitted if they would take too long.
 
 from __future__ import annotations
 
-from collections import defaultdict
-from contextlib import ExitStack, contextmanager
+import os
+from contextlib import ExitStack
 from dataclasses import replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Literal, NamedTuple
+from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from ..framework.build import build_cluster
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
@@ -26,14 +26,14 @@ from ..models.memory import bulk_allocation, collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
 from .backends.interrupts import run_to_the_end
-from .deadline import NEVER, Deadline, monotonic, peek_clock
+from .baseline_run import BaselineRun, GreedyResult
+from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
 from .engines.shared_round import SharedRound
 from .failures import collecting_errors, containing_errors, report
-from .greedy_pace import GreedyPace, ShortLimitNotice, sufficient_limit
+from .lateness import SEARCH_STAGE, StageTimes
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan, with_bounds
-from .plans.greedy_baseline import greedy_outcome
 from .plans.nominations import with_roles
 from .plans.objective import end_state, evaluate_outcome
 from .plans.outcome import Outcome, SolvedRound
@@ -43,7 +43,7 @@ from .timetable import Timetable
 from .warm import start_from
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable
 
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
@@ -55,6 +55,8 @@ if TYPE_CHECKING:
     from .search.late_baseline import LateBaseline
     from .search.result import RoundResult
 
+Explainer: TypeAlias = "Callable[[SolvedRound, Deadline], Plan]"
+
 
 def with_unmet(solved: SolvedRound) -> SolvedRound:
     """Add the count of pods with unmet soft constraints to a round's plan."""
@@ -62,24 +64,22 @@ def with_unmet(solved: SolvedRound) -> SolvedRound:
     return replace(solved, plan=solved.plan.model_copy(update={"unmet_soft_constraints": unmet}))
 
 
-class _GreedyRun(NamedTuple):
-    """Greedy's result. `seconds` includes indexing."""
-
-    outcome: Outcome
-    value: ObjectiveVector
-    seconds: float
-
-
 def _greedy_task(
-    shared: SharedRound, end_of_diagnosis: Deadline | None, send: Callable[[_GreedyRun | float], None]
+    shared: SharedRound, end_of_diagnosis: Deadline | None, send: Callable[[GreedyResult | float], None]
 ) -> Plan | None:
     """From a child process, report when greedy may end and then its run. Given a deadline, build its plan."""
     round_ = RoundRun(shared.snapshot, shared.options, ignore_progress, 0.0, cluster=shared.cluster)
-    send(round_.run_greedy(send))
+    send(round_.baseline.run_here(send))
     if end_of_diagnosis is None:
         return None
     round_.end_of_diagnosis = end_of_diagnosis
     return with_unmet(round_.greedy()).plan
+
+
+def _bounds_beside_greedy(work: FinalBounds, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
+    """From a child process, work on the final bounds whenever greedy or the output leaves a core free."""
+    os.nice(_BACKGROUND_NICENESS)
+    work.run(deadline, send)
 
 
 #: The phase that builds the plan document, before the replay.
@@ -93,9 +93,10 @@ _OUTPUT_PASSES: Final = 5
 _DIAGNOSIS_SHARE: Final = 0.13
 # With a late baseline, output is estimated as a multiple of the time for indexing and classes: the first
 # number, plus the second times the share of the pending pods that it must explain.
-_OUTPUT_PER_PREPARATION: Final = (0.8, 0.6)
+_OUTPUT_PER_PREPARATION: Final = (0.55, 0.5)
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
+_BACKGROUND_NICENESS: Final = 10
 
 
 class RoundRun:
@@ -130,98 +131,53 @@ class RoundRun:
         )
         require_supported(self._cluster)
         self._time.follow_up_factor = follow_up(self._cluster) if follow_up else 0.0
-        self._task: BackgroundTask | None = None
         self._late_baseline: LateBaseline | None = None
-        self._greedy_run: _GreedyRun | None = None
-        self._greedy_end = self._time.start  # the earliest time at which it can end
         self._needs_greedy_plan = False
         self.end_of_diagnosis = NEVER  # greedy alone has no time limit
         self._unplaced_share = 1.0
-        self._notice = ShortLimitNotice()
-        self._processes.callback(self._notice.close)
-        self._seconds_by_stage: defaultdict[str, float] = defaultdict(float)
         self._indexing_seconds = self._preparing_seconds = self._time.elapsed
+        self._stages = StageTimes(self._indexing_seconds)
+        self.baseline = BaselineRun(self._cluster, self._time, self._stages, listener)
+        self._processes.callback(self.baseline.close)
 
     def __enter__(self) -> RoundRun:
         return self
 
     def __exit__(self, *_: object) -> None:
         self._processes.close()
-        del self._late_baseline, self._time  # they refer back to this object
+        del self._late_baseline, self._time, self.baseline  # they refer back to this object
 
     def start_greedy(self, *, needs_plan: bool) -> BackgroundTask | None:
         """Run greedy now or, on a large round, return the process in which it runs beside the search."""
         cluster, options = self._cluster, self._time.options
         self.end_of_diagnosis = self._time.end_of_diagnosis(self._indexing_seconds)
         if len(cluster.pending) < _LATE_BASELINE_PODS or not has_spare_core(options):
-            self._greedy_run = self.greedy_run
+            self.baseline.result()
             return None
 
         shared = SharedRound(cluster.snapshot, options, [cluster])
-        self._task = task = BackgroundTask(
+        self.baseline.task = task = BackgroundTask(
             _greedy_task, shared, self.end_of_diagnosis if needs_plan else None
         )
-        self._processes.callback(task.close)
         self._needs_greedy_plan = needs_plan
         from .search.late_baseline import LateBaseline, problem_to_search_at_once
 
         # The note of an internal error is discarded: the search meets the error again, and reports it.
-        with self._stage("classes"), collecting_errors(), containing_errors(), bulk_allocation():
+        with self._stages.charging("classes"), collecting_errors(), containing_errors(), bulk_allocation():
             deadline = Deadline(self._time.start + options.time_limit)
             if problem := problem_to_search_at_once(cluster, deadline, self._listener):
                 self._late_baseline = LateBaseline(
-                    problem, lambda: self._awaits_greedy, lambda: self.greedy_run[:2], self._end_of_search
+                    problem,
+                    lambda: self.baseline.is_running,
+                    lambda: self.baseline.result()[:2],
+                    self._end_of_search,
                 )
         self._preparing_seconds = self._time.elapsed
         return task
 
-    @property
-    def greedy_run(self) -> _GreedyRun:
-        """Greedy's result. It is computed here if there is no other process, or that was lost."""
-        while self._greedy_run is None and self._task is not None:
-            with self._stage("waiting for greedy"):
-                if not self._receive_from_greedy(self._task):
-                    break
-        if self._greedy_run is None:
-            with self._stage("greedy"):
-                return self.run_greedy(self._expect_greedy_at)
-        return self._greedy_run
-
-    def run_greedy(self, report_end: Callable[[float], None]) -> _GreedyRun:
-        """Run greedy in this process, and regularly report the earliest time at which it can end."""
-        listener = GreedyPace(self._listener, report_end)
-        outcome, value = greedy_outcome(self._cluster, self._time.options.prefer, listener)
-        self._greedy_run = _GreedyRun(outcome, value, self._time.elapsed)
-        return self._greedy_run
-
-    def _receive_from_greedy(self, task: BackgroundTask) -> bool:
-        """Wait for the next message of greedy's process; return False if that was lost."""
-        message = task.receive()
-        if isinstance(message, float):
-            self._expect_greedy_at(message)
-        else:
-            self._greedy_run = message
-        return message is not None
-
-    def _expect_greedy_at(self, end: float) -> None:
-        """Record when greedy can end. If that is too late, tell the user."""
-        self._greedy_end = end
-        if self._time.is_late_after(end - self._time.start):
-            self._notice.show(end - self._time.start)
-
-    @contextmanager
-    def _stage(self, name: str) -> Iterator[None]:
-        """Charge a block's time to a stage, except the time of the stages within it."""
-        stages = self._seconds_by_stage
-        uncharged = peek_clock() - sum(stages.values())
-        try:
-            yield
-        finally:
-            stages[name] += peek_clock() - sum(stages.values()) - uncharged
-
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
         """Return the plan that greedy's process has built and replayed."""
-        outcome = self.greedy_run.outcome
+        outcome = self.baseline.result().outcome
         with collection_paused():
             if (plan := run_to_the_end(task.receive)[0]) is None:
                 return with_unmet(self.greedy())
@@ -231,38 +187,54 @@ class RoundRun:
 
     def greedy(self) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        seconds = self.greedy_run.seconds
+        seconds = self.baseline.result().seconds
         begin = monotonic() - seconds  # so that the plan's time includes greedy's run
-        stats = Stats(verified=True, admissible=self.greedy_run.outcome.admissible)
+        stats = Stats(verified=True, admissible=self.baseline.result().outcome.admissible)
         return self._timed(
-            self._build_and_replay(self.greedy_run.outcome, self.greedy_run.value, "greedy", stats)[0], begin
+            self._build_and_replay(
+                self.baseline.result().outcome, self.baseline.result().value, "greedy", stats
+            )[0],
+            begin,
         )
 
-    def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
-        """Search, take the better of the best admissible plan and greedy's outcome, replay it."""
+    def optimal(
+        self,
+        progress: ProgressCallback | None,
+        known: Outcome | None = None,
+        explain: Explainer | None = None,
+    ) -> SolvedRound:
+        """Search, take the better of the best admissible plan and greedy's outcome, replay and explain it."""
         with collecting_errors() as errors:
-            with self._stage("the search"), self._time.under_work_limit():
+            with self._stages.charging(SEARCH_STAGE), self._time.under_work_limit():
                 result = self._search(progress, known)
-            solved = None
-            if self._awaits_greedy and not result.interrupted:  # the plan most likely beats greedy's
-                solved, result = self._finished(result)
-            if self._awaits_greedy and result.interrupted:
-                raise KeyboardInterrupt
-            if (with_greedy := self._with_greedy(result)) or solved is None:
-                solved, _ = self._finished(with_greedy or result)
-        notes = (*solved.plan.notes, *errors, *self._overrun_notes())
+            if self.baseline.is_running and not result.interrupted:  # the plan most likely beats greedy's
+                solved = self._finished(result, explain, is_compared=False)
+            else:
+                solved = self._finished(self._with_greedy(result) or result, explain)
+        notes = [*solved.plan.notes, *errors]
+        if self._time.is_late:
+            limit, greedy = self._time.options.time_limit, self.baseline.result()
+            notes.append(self._stages.overrun_note(limit, self._time.elapsed, greedy.seconds))
         return self._timed(
-            replace(solved, plan=solved.plan.model_copy(update={"notes": notes})), self._time.start
+            replace(solved, plan=solved.plan.model_copy(update={"notes": tuple(notes)})), self._time.start
         )
 
-    def _finished(self, result: RoundResult) -> tuple[SolvedRound, RoundResult]:
-        """Run the stages after the search; also return the result as they leave it."""
+    def _finished(
+        self, result: RoundResult, explain: Explainer | None, *, is_compared: bool = True
+    ) -> SolvedRound:
+        """Run the stages after the search. Start again with greedy's outcome if that is better."""
         seconds = self._time.elapsed
         task, bounded_costs = self._start_final_bounds(result), result.valuation.costs
         if result.best.admissible:
             with self._time.under_work_limit():
                 result = self._polished(result)
         self._interrupted |= result.interrupted
+        if not (is_compared or self.baseline.is_running):
+            is_compared = True
+            if with_greedy := self._with_greedy(result):
+                if task is not None:
+                    task.close()
+                return self._finished(with_greedy, explain)
         stats = Stats(
             variables=result.variables,
             constraints=result.constraints,
@@ -270,12 +242,24 @@ class RoundRun:
             admissible=result.best.admissible,
         )
         solved, valuation = self._build_and_replay(result.best, result.valuation, "optimal", stats)
-        result = replace(result, valuation=valuation)
+        plan, result = self._explained(solved, valuation, explain), replace(result, valuation=valuation)
         result = self._with_final_bounds(result, task, is_current=bounded_costs == valuation.costs)
-        plan = with_bounds(solved.plan, valuation, result.bounds)
+        if not is_compared and (with_greedy := self._with_greedy(result)):
+            return self._finished(with_greedy, explain)
+        plan = with_bounds(plan, valuation, result.bounds)
         progress = () if self._time.options.work_limit else progress_of(result.points, plan.tiers, seconds)
         stats = stats.model_copy(update={"progress": progress, "methods": result.methods})
-        return replace(solved, plan=plan.model_copy(update={"stats": stats})), result
+        return replace(solved, plan=plan.model_copy(update={"stats": stats}))
+
+    def _explained(self, solved: SolvedRound, value: ObjectiveVector, explain: Explainer | None) -> Plan:
+        """Run the caller's work on a replayed plan, deferring the first Ctrl-C."""
+        if explain is None:
+            return solved.plan
+        deadline = NEVER if self._time.options.work_limit else self._time.end_of_bounds(value)
+        with collection_paused():
+            plan, interrupted = run_to_the_end(lambda: explain(solved, deadline))
+        self._interrupted |= interrupted
+        return plan
 
     def _timed(self, solved: SolvedRound, start: float) -> SolvedRound:
         """Record how long a plan took, and whether Ctrl-C was received."""
@@ -285,16 +269,6 @@ class RoundRun:
         )
         return replace(solved, plan=solved.plan.model_copy(update={"stats": stats}))
 
-    @property
-    def _awaits_greedy(self) -> bool:
-        """Whether greedy still runs in its process. This takes in the messages that it has sent."""
-        while self._greedy_run is None and self._task is not None:
-            if self._task.is_busy:
-                return True
-            if not self._receive_from_greedy(self._task):
-                break
-        return False
-
     def _with_greedy(self, result: RoundResult) -> RoundResult | None:
         """Return a result with greedy's outcome instead, or None if that is worse.
 
@@ -303,7 +277,9 @@ class RoundRun:
         """
         from .search.result import result_without_search
 
-        outcome, value, *_ = self.greedy_run
+        if result.interrupted and self.baseline.is_running:
+            raise KeyboardInterrupt
+        outcome, value, _ = self.baseline.result()
         if not outcome.admissible:
             is_better = value.costs < result.valuation.costs
             return replace(result, best=outcome, valuation=value) if is_better else None
@@ -311,20 +287,6 @@ class RoundRun:
             return None
         plan = result_without_search(self._cluster, outcome, self._time.options.prefer)
         return replace(result, best=plan.best, valuation=plan.valuation)
-
-    def _overrun_notes(self) -> list[str]:
-        """Return a note with the causes if the run has clearly exceeded its time limit."""
-        limit, seconds = self._time.options.time_limit, self._time.elapsed
-        if not self._time.is_late:
-            return []
-        stages = {"indexing": self._indexing_seconds, **self._seconds_by_stage}
-        stages["finishing and replaying the plan"] = seconds - sum(stages.values())
-        times = ", ".join(f"{name} {stage_seconds:.1f} s" for name, stage_seconds in stages.items())
-        fixed_seconds = max(seconds - stages.get("the search", 0.0), self.greedy_run.seconds)
-        return [
-            f"the time limit of {limit:g} s was exceeded: {times}; greedy and the replay always finish, "
-            f"so raise the limit to {sufficient_limit(fixed_seconds)} s"
-        ]
 
     @cached_property
     def _audit(self) -> Audit:
@@ -346,7 +308,7 @@ class RoundRun:
 
         is_claimed = any(bound.proof == "solver only" for bound in result.bounds.values())
         has_work = self._audit.relaxation is not None or (is_claimed and self._time.options.certifier)
-        if result.interrupted or not has_work or self._awaits_greedy or not self._time.overlaps:
+        if result.interrupted or not has_work or not self._time.overlaps:
             return None
         work = self._last_work(result)
         deadline = self._time.end_of_bounds(result.valuation)
@@ -356,7 +318,9 @@ class RoundRun:
         self._audit.seconds = min(
             self._audit.seconds + free_seconds, deadline.remaining, self._time.certifying_seconds
         )
-        task = BackgroundTask(FinalBounds.run, work, deadline)
+        task = BackgroundTask(
+            _bounds_beside_greedy if self.baseline.is_running else FinalBounds.run, work, deadline
+        )
         self._processes.callback(task.close)
         return task
 
@@ -393,7 +357,7 @@ class RoundRun:
         from .finishing import polished
 
         options = self._time.options
-        baseline = {} if self._awaits_greedy else self.greedy_run.outcome.placed
+        baseline = {} if self.baseline.is_running else self.baseline.result().outcome.placed
         # A caller that optimises only the leading tiers does not care which nodes the pods get.
         seconds = 0.0 if result.interrupted or options.tiers is not None else self._time.preference_seconds
         try:
@@ -408,10 +372,11 @@ class RoundRun:
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the time reserved for building the plan is left."""
         cluster, is_late = self._cluster, self._late_baseline is not None
-        candidate = Outcome() if is_late else self.greedy_run.outcome
+        candidate = Outcome() if is_late else self.baseline.result().outcome
         if known is not None and (
             is_late
-            or evaluate_outcome(cluster, known, self._time.options.prefer).costs < self.greedy_run.value.costs
+            or evaluate_outcome(cluster, known, self._time.options.prefer).costs
+            < self.baseline.result().value.costs
         ):
             candidate = known
         try:
@@ -453,19 +418,18 @@ class RoundRun:
             placed = sum(tier.value for tier in value.tiers if tier.name.startswith("scheduled"))
             self._unplaced_share = 1 - placed / len(self._cluster.pending)
         end = self._time.end_of_search(self._audit.seconds, value)
-        if not self._awaits_greedy:
+        if not self.baseline.is_running:
             return end
-        # The plan's output should end with greedy's process, which may have output of its own.
-        return max(
-            end, Deadline(self._greedy_end - (0 if self._needs_greedy_plan else self._output_seconds()))
-        )
+        # The plan should be complete when greedy's process ends, which may have output of its own.
+        greedy_end = self.baseline.earliest_end + (self._output_seconds() if self._needs_greedy_plan else 0)
+        return end.extended_by(max(greedy_end - self._time.end_of_bounds(value).at, 0))
 
     def _greedy_seconds(self) -> float:
-        return self._time.elapsed if self._awaits_greedy else self.greedy_run.seconds
+        return self._time.elapsed if self.baseline.is_running else self.baseline.result().seconds
 
     def _output_seconds(self) -> float:
         """Estimate the time for output, from greedy's plan or else from the time to prepare the search."""
-        if self._late_baseline is None and not self._awaits_greedy:
+        if self._late_baseline is None and not self.baseline.is_running:
             return self._greedy_output_seconds
         fixed, for_unplaced = _OUTPUT_PER_PREPARATION
         return self._preparing_seconds * (fixed + for_unplaced * self._unplaced_share)
@@ -473,7 +437,7 @@ class RoundRun:
     @cached_property
     def _greedy_output_seconds(self) -> float:
         """The time for the output of greedy's plan, as measured or else estimated."""
-        limit, greedy = self._time.options.time_limit, self.greedy_run
+        limit, greedy = self._time.options.time_limit, self.baseline.result()
         if self._time.options.work_limit is not None or self._time.elapsed >= limit:
             return 0.0
         if self._last_output_seconds is not None:

@@ -112,13 +112,13 @@ class Timetable:
         return can_fork and self.output_seconds >= _OVERLAP_SECONDS
 
     def end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
-        """Return when a plan must be complete. The caller follows up only on one that evicts pods."""
+        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
         limit = self.options.time_limit
-        evicts = value is None or any(tier.value for tier in value.tiers if tier.name.startswith("evicted"))
-        factor = self.follow_up_factor if evicts else 0.0
+        violates = value is None or any(t.value for t in value.tiers if t.name.startswith("violations"))
+        factor = self.follow_up_factor if violates else 0.0
         return Deadline(self.start + limit - min(factor * self.output_seconds, _MAX_OPTIONAL_SHARE * limit))
 
-    def end_of_bounds(self, value: ObjectiveVector) -> Deadline:
+    def end_of_bounds(self, value: ObjectiveVector | None) -> Deadline:
         """Return when the work on the final bounds must end."""
         return self.end_of_run(value).reserving(_PRESENTING_SHARE * self.output_seconds)
 

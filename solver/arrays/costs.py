@@ -149,15 +149,20 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
 def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Cost]:
     """Return the cost of leaving one pod of each pod class unscheduled."""
     weights = weights_of(problem.cluster)
-    costs: list[Cost] = []
-    for cls in with_checkpoints(problem.classes):
+
+    @cache
+    def cost(priority: int, is_protected: bool, weight: int) -> Cost:
         amounts = (
-            (tiers.KEPT, int(cls.pod in problem.cluster.protected_pods)),
-            (tiers.weight(cls.priority), weights.of_pod.get(cls.pod, 0)),
-            (tiers.scheduled(cls.priority), 1),
+            (tiers.KEPT, int(is_protected)),
+            (tiers.weight(priority), weight),
+            (tiers.scheduled(priority), 1),
         )
-        costs.append(tuple((position[name], amount) for name, amount in amounts if amount))
-    return costs
+        return tuple((position[name], amount) for name, amount in amounts if amount)
+
+    return [
+        cost(cls.priority, cls.pod in problem.cluster.protected_pods, weights.of_pod.get(cls.pod, 0))
+        for cls in with_checkpoints(problem.classes)
+    ]
 
 
 def _eviction_cost(victim: VictimClass, level_of: _LevelOf, position: Mapping[str, int]) -> Cost:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...framework.cycle.runtime import framework_for
+from ...framework.index.caches import Dependency, cached
 from ...framework.state.moves import Bind, Deallocate, Leave, bound_nodes
 from ...framework.state.state import State
 from .apply import apply_moves
@@ -21,9 +22,20 @@ if TYPE_CHECKING:
 
 def with_roles(cluster: Cluster, outcome: Outcome) -> Outcome:
     """Return an outcome with its nominations and preemptors."""
-    if outcome.has_roles:
-        return outcome
-    return derive_nominations(cluster, State.initial(cluster), outcome.moves, outcome.allocations)
+    return outcome if outcome.has_roles else derived_roles(cluster, outcome)
+
+
+def derived_roles(cluster: Cluster, outcome: Outcome) -> Outcome:
+    """Return `derive_nominations` of an outcome. A plan's document and its replay share the result."""
+    latest = _latest_derivation(cluster)
+    if not any(each.moves == outcome.moves and each.allocations == outcome.allocations for each in latest):
+        latest[:] = [derive_nominations(cluster, State.initial(cluster), outcome.moves, outcome.allocations)]
+    return latest[0]
+
+
+@cached(Dependency.STRUCTURE | Dependency.SNAPSHOT)
+def _latest_derivation(cluster: Cluster) -> list[Outcome]:
+    return []
 
 
 def derive_nominations(

@@ -22,7 +22,7 @@ from ...models.progress import ProgressListener, ignore_progress
 from .apply import apply_moves, device_rejection, new_allocations, unallocated_claims
 from .device_allocations import allocation_documents, chosen_devices, device_errors
 from .document import fallbacks_of, limits_of
-from .nominations import derive_nominations
+from .nominations import derived_roles
 from .objective import evaluate_outcome
 from .objects import objects_of
 from .outcome import Outcome
@@ -257,7 +257,7 @@ def _role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str
     """Yield an error for each nomination or preemptor that does not follow from the steps."""
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     initial = State.initial(cluster)
-    derived = derive_nominations(cluster, initial, outcome.moves, outcome.allocations)
+    derived = derived_roles(cluster, outcome)
     nominations = {keys[i]: tuple(keys[v] for v in victims) for i, victims in derived.nominations.items()}
     if {n.pod: n.victims for n in plan.nominations} != nominations:
         yield "nominations do not match the steps"

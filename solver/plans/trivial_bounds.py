@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from ...framework.index.caches import Dependency, cached
 from ...framework.planning.measures.custom_tiers import custom_tiers, custom_value, missing_bound
 from ...framework.planning.measures.preferences import max_points
 from ...framework.planning.measures.weights import placed_weight
@@ -30,9 +31,16 @@ def trivial_bound(cluster: Cluster, name: str) -> int:
         return len(cluster.protected_pods.intersection(cluster.pending))
     if name == tiers.ASKED:  # 1 if one of the pods that a planner asks about is scheduled
         return int(not cluster.queried_pods.isdisjoint(cluster.pending))
-    # Both counters give 0 for any other tier, which is a cost.
-    waiting = Counter(tiers.scheduled(cluster.pods[i].priority) for i in cluster.pending)
-    return waiting[name] + placed_weight(cluster, cluster.pending)[name]
+    # The counter gives 0 for any other tier, which is a cost.
+    return _values_if_all_are_placed(cluster)[name]
+
+
+@cached(Dependency.STRUCTURE)
+def _values_if_all_are_placed(cluster: Cluster) -> Counter[str]:
+    by_priority = Counter(cluster.pods[i].priority for i in cluster.pending)
+    values = Counter({tiers.scheduled(priority): count for priority, count in by_priority.items()})
+    values.update(placed_weight(cluster, cluster.pending))
+    return values
 
 
 def counted_bounds(cluster: Cluster, names: Iterable[str]) -> dict[str, Bound]:

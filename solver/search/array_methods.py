@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 _SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
+# The time for a first solution while greedy's plan is missing, so that it can beat that in every tier.
+_SWEEPS_WITHOUT_GREEDY: Final = 4
 
 
 class LocalSearchMethod(Method):
@@ -74,6 +76,8 @@ class LocalSearchMethod(Method):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Build a first solution, or improve the best one; return whether another turn may gain."""
         budget = deadline.remaining
+        if self.state.is_core_lent() and not self._arrays.has_constructed:
+            budget = _SWEEPS_WITHOUT_GREEDY * self.state.sweep_seconds
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self.unavailable = not is_compiling()  # if no compiler runs, waiting will not help
             return True  # a later turn may gain; `applies` says whether there is one

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
@@ -42,8 +43,10 @@ _PROVISIONAL_SHARE: Final = 0.15
 # The shares of what is left for one verification, and for one search for dual values or a better plan.
 _VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
-# The seconds per pod to build the verifier's rows, which cannot be interrupted.
+# The seconds to build the verifier's rows, which cannot be interrupted: for each pod, and for each pair of a
+# pending class and a node.
 _SECONDS_PER_POD: Final = 3e-5
+_SECONDS_PER_PAIR: Final = 5e-8
 # These bounds come from the model that would give the second opinion.
 _UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT})
 
@@ -87,7 +90,13 @@ class Audit:
     @property
     def has_time(self) -> bool:
         """Whether the allowance suffices to build a verifier."""
-        return self.seconds > _SECONDS_PER_POD * len(self._cluster.pods)
+        return self.seconds > self._verifier_seconds
+
+    @cached_property
+    def _verifier_seconds(self) -> float:
+        cluster = self._cluster
+        n_classes = len({cluster.pods[i].cls_ignoring_claims for i in cluster.pending})
+        return _SECONDS_PER_POD * len(cluster.pods) + _SECONDS_PER_PAIR * n_classes * cluster.n_nodes
 
     def check_closed_tiers(self, state: SearchState, *, is_last: bool = False) -> None:
         """Check the bound of each tier that a search has closed since the last call."""

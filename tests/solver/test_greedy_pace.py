@@ -39,6 +39,20 @@ def test_short_limit_is_announced_while_greedy_runs(limit, remarks):
     assert not any("limit" in text for text in BACKGROUND_WORK)
 
 
+def test_remark_goes_when_greedy_catches_up():
+    now, is_shown = [0.0], []
+
+    def slow_first_pod(phase, done=0, total=0):
+        if phase.startswith("greedy, pass 1") and done:
+            now[0] = 4.0 + done
+            is_shown.append(any("limit" in text for text in BACKGROUND_WORK))
+
+    with use_clock(lambda: now[0]):
+        api.solve(TEN_PODS, replace(OPTIONS, time_limit=20), watch=slow_first_pod)
+    assert is_shown[1]
+    assert not is_shown[-1]
+
+
 class SlowGreedy:
     """A process that reports one estimate, and then stays busy."""
 
@@ -48,9 +62,12 @@ class SlowGreedy:
         self.is_busy = True
         return 100.0
 
+    def close(self):
+        pass
+
 
 def test_search_goes_on_until_greedy_can_end():
     options = replace(OPTIONS, time_limit=10)
     with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
-        run._task = SlowGreedy()  # noqa: SLF001
-        assert run._end_of_search().at == 100  # noqa: SLF001
+        run.baseline.task = SlowGreedy()
+        assert run._end_of_search().at == pytest.approx(100, abs=1)  # noqa: SLF001

@@ -8,11 +8,11 @@ from kubestow.solver.plans.objective import ObjectiveVector, TierValue
 from kubestow.solver.timetable import Timetable
 
 
-@pytest.mark.parametrize("evictions, output_seconds, end", [(0, 2, 60), (1, 2, 57), (1, 20, 54)])
-def test_caller_gets_limited_time_after_a_plan_with_evictions(evictions, output_seconds, end):
+@pytest.mark.parametrize("violations, output_seconds, end", [(0, 2, 60), (1, 2, 57), (1, 20, 54)])
+def test_caller_gets_limited_time_after_a_plan_with_violations(violations, output_seconds, end):
     timetable = Timetable(SolveOptions(time_limit=60), lambda: 1, lambda: output_seconds)
     timetable.follow_up_factor = 1.5
-    tier = TierValue(name=tiers.evicted(1, 0), sense="min", value=evictions)
+    tier = TierValue(name=tiers.violations(1), sense="min", value=violations)
     value = ObjectiveVector((tier,), {}, within_limits=True)
     assert timetable.end_of_run(value).at - timetable.start == pytest.approx(end)
     assert timetable.end_of_search(0, value).at - timetable.start < end - output_seconds

@@ -12,7 +12,7 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import KubestowError
-from kubestow.solver import api, round_run
+from kubestow.solver import api, finishing, round_run
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -84,7 +84,7 @@ def test_search_starts_before_greedy_ends_and_ctrl_c_then_stops_both(threads, mo
     assert have_ended(threads)
 
 
-@pytest.mark.parametrize("step", ["round_run.greedy_outcome", "round_run.build_plan"])
+@pytest.mark.parametrize("step", ["baseline_run.greedy_outcome", "round_run.build_plan"])
 def test_error_outside_the_search_reaches_the_caller(step, threads, monkeypatch):
     end_search_early(monkeypatch)
     monkeypatch.setattr(f"kubestow.solver.{step}", raising(KubestowError("unsupported")))
@@ -113,3 +113,37 @@ def test_plan_is_finished_while_greedy_runs_and_replaced_if_greedy_is_better(mon
     monkeypatch.setattr(round_run, "replay", recording)
     assert len(api.solve(SNAPSHOT, THREE_WORKERS).placed()) == expected
     assert replayed == [0, expected]
+
+
+def test_plan_is_not_built_if_a_better_greedy_ends_while_it_is_polished(monkeypatch):
+    only_methods(monkeypatch)
+    monkeypatch.setattr(BackgroundTask, "is_busy", True)
+    replayed, replay, polished = [], round_run.replay, finishing.polished
+
+    def ending_greedy(*arguments):
+        monkeypatch.setattr(BackgroundTask, "is_busy", False)
+        return polished(*arguments)
+
+    def recording(cluster, plan, *arguments):
+        replayed.append(len(plan.placed()))
+        return replay(cluster, plan, *arguments)
+
+    expected = len(api.solve_greedy(SNAPSHOT).placed())
+    monkeypatch.setattr(finishing, "polished", ending_greedy)
+    monkeypatch.setattr(round_run, "replay", recording)
+    api.solve(SNAPSHOT, THREE_WORKERS)
+    assert replayed == [expected]
+
+
+def test_plan_is_explained_before_the_wait_for_greedy(monkeypatch):
+    only_methods(monkeypatch)
+    monkeypatch.setattr(BackgroundTask, "is_busy", True)
+
+    def explain(solved, deadline):
+        explained.append(len(solved.plan.placed()))
+        return solved.plan.model_copy(update={"notes": (f"{explained[-1]} pods",)})
+
+    explained = []
+    plan = api.solve_round(SNAPSHOT, THREE_WORKERS, explain=explain).plan
+    assert explained == [0, len(plan.placed())]
+    assert plan.notes == (f"{len(plan.placed())} pods",)

@@ -10,9 +10,11 @@ from kubestow.models.errors import BoundContradiction
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation
 from kubestow.solver.node_relaxation.program import build_program
+from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.bound import Source
 from kubestow.solver.proofs import prover
 from kubestow.solver.search.array_methods import LocalSearchMethod
+from kubestow.solver.search.audit import Audit
 from kubestow.solver.search.construction import Construction
 from kubestow.solver.search.exact import WholeModel
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
@@ -102,3 +104,14 @@ def test_a_stopped_verification_resumes_without_rebuilding_its_knapsacks(monkeyp
         checker.verify(tier.model_copy(update={"bound": 4}), certificate, [])
     checker.verify(tier, certificate, [], work.append)
     assert work == []
+
+
+def test_verifier_is_not_built_if_its_table_of_classes_and_nodes_takes_too_long():
+    nodes = [ks.node(f"n{k}") for k in range(1000)]
+    equal_pods = ks.pod("p").req(cpu="1").times(1000)
+    distinct_pods = [ks.pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(1000)]
+    audits = (
+        Audit(build_cluster(ks.cluster(nodes, pods).snapshot), SolveOptions(time_limit=0.5))
+        for pods in (equal_pods, distinct_pods)
+    )
+    assert [audit.has_time for audit in audits] == [True, False]

@@ -1,0 +1,98 @@
+"""One run of greedy for a round, in this process or in another beside the search."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from .greedy_pace import GreedyPace
+from .lateness import ShortLimitNotice
+from .plans.greedy_baseline import greedy_outcome
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..framework.index.cluster import Cluster
+    from ..models.progress import ProgressListener
+    from .engines.engine import BackgroundTask
+    from .lateness import StageTimes
+    from .plans.objective import ObjectiveVector
+    from .plans.outcome import Outcome
+    from .timetable import Timetable
+
+
+class GreedyResult(NamedTuple):
+    """Greedy's result. `seconds` includes indexing."""
+
+    outcome: Outcome
+    value: ObjectiveVector
+    seconds: float
+
+
+class BaselineRun:
+    """Greedy's run. While it is expected to end too late, the progress line says so, until `close`.
+
+    Attributes
+    ----------
+    task : BackgroundTask or None
+        A process that sends estimates of its end, and then its `GreedyResult`.
+    earliest_end : float
+        The latest such estimate, on the monotonic clock.
+    """
+
+    def __init__(
+        self, cluster: Cluster, timetable: Timetable, stages: StageTimes, listener: ProgressListener
+    ) -> None:
+        self._cluster, self._time, self._stages, self._listener = cluster, timetable, stages, listener
+        self.task: BackgroundTask | None = None
+        self.earliest_end = timetable.start
+        self._result: GreedyResult | None = None
+        self._notice = ShortLimitNotice()
+
+    @property
+    def is_running(self) -> bool:
+        """Whether greedy still runs in its process. This takes in the messages that it has sent."""
+        while self._result is None and self.task is not None:
+            if self.task.is_busy:
+                return True
+            if not self._receive(self.task):
+                break
+        return False
+
+    def result(self) -> GreedyResult:
+        """Wait for greedy's result. It is computed here if there is no other process, or that was lost."""
+        while self._result is None and self.task is not None:
+            with self._stages.charging("waiting for greedy"):
+                if not self._receive(self.task):
+                    break
+        if self._result is None:
+            with self._stages.charging("greedy"):
+                return self.run_here(self._expect_end_at)
+        return self._result
+
+    def run_here(self, report_end: Callable[[float], None]) -> GreedyResult:
+        """Run greedy in this process, and regularly report the earliest time at which it can end."""
+        listener = GreedyPace(self._listener, report_end)
+        outcome, value = greedy_outcome(self._cluster, self._time.options.prefer, listener)
+        self._result = GreedyResult(outcome, value, self._time.elapsed)
+        return self._result
+
+    def close(self) -> None:
+        """End the process, and remove the remark from the progress line."""
+        self._notice.close()
+        if self.task is not None:
+            self.task.close()
+
+    def _receive(self, task: BackgroundTask) -> bool:
+        """Wait for the next message of greedy's process; return False if that was lost."""
+        message = task.receive()
+        if isinstance(message, float):
+            self._expect_end_at(message)
+        else:
+            self._result = message
+        return message is not None
+
+    def _expect_end_at(self, end: float) -> None:
+        self.earliest_end = end
+        self._notice.close()
+        if self._time.is_late_after(end - self._time.start):
+            self._notice.show(end - self._time.start)

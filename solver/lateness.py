@@ -1,0 +1,69 @@
+"""Tell the user that a time limit is too short: early in the progress line, and afterwards in a note."""
+
+from __future__ import annotations
+
+import math
+from collections import defaultdict
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Final
+
+from ..models.progress import BACKGROUND_WORK
+from .deadline import peek_clock
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+SEARCH_STAGE: Final = "the search"
+# The estimate leaves out greedy's later passes and the search, so a limit that would do is this much longer.
+_LIMIT_MARGIN: Final = 2.0
+_LIMIT_STEP_SECONDS: Final = 10
+
+
+def sufficient_limit(fixed_seconds: float) -> int:
+    """Return a time limit that leaves time to search, if the steps that always run take some seconds."""
+    return math.ceil(_LIMIT_MARGIN * fixed_seconds / _LIMIT_STEP_SECONDS) * _LIMIT_STEP_SECONDS
+
+
+class ShortLimitNotice:
+    """A remark in the progress line, until `close`."""
+
+    def __init__(self) -> None:
+        self._text = ""
+
+    def show(self, fixed_seconds: float) -> None:
+        """Say that the limit is too short, and which one would do."""
+        self.close()
+        self._text = (
+            f"too little time for this input: --time-limit {sufficient_limit(fixed_seconds)} would do"
+        )
+        BACKGROUND_WORK[self._text] = lambda: True
+
+    def close(self) -> None:
+        """Remove the remark."""
+        BACKGROUND_WORK.pop(self._text, None)
+
+
+class StageTimes:
+    """The seconds that each stage of a round has taken."""
+
+    def __init__(self, indexing_seconds: float) -> None:
+        self._seconds: defaultdict[str, float] = defaultdict(float, indexing=indexing_seconds)
+
+    @contextmanager
+    def charging(self, stage: str) -> Iterator[None]:
+        """Charge a block's time to a stage, except the time of the stages within it."""
+        uncharged = peek_clock() - sum(self._seconds.values())
+        try:
+            yield
+        finally:
+            self._seconds[stage] += peek_clock() - sum(self._seconds.values()) - uncharged
+
+    def overrun_note(self, limit: float, seconds: float, greedy_seconds: float) -> str:
+        """Return the note for a run of some `seconds`, which exceeded its limit."""
+        stages = {**self._seconds, "finishing and replaying the plan": seconds - sum(self._seconds.values())}
+        times = ", ".join(f"{name} {stage_seconds:.1f} s" for name, stage_seconds in stages.items())
+        fixed_seconds = max(seconds - stages.get(SEARCH_STAGE, 0.0), greedy_seconds)
+        return (
+            f"the time limit of {limit:g} s was exceeded: {times}; greedy and the replay always finish, "
+            f"so raise the limit to {sufficient_limit(fixed_seconds)} s"
+        )
