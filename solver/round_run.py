@@ -92,8 +92,8 @@ _LATE_BASELINE_PODS: Final = 1_000
 _OUTPUT_PASSES: Final = 5
 _DIAGNOSIS_SHARE: Final = 0.13
 # With a late baseline, output is estimated as a multiple of the time for indexing and classes: the first
-# number, plus the second times the share of the pending pods that it must explain.
-_OUTPUT_PER_PREPARATION: Final = (0.55, 0.5)
+# number, plus the second times the plan's entries for each pod of the cluster.
+_OUTPUT_PER_PREPARATION: Final = (0.45, 0.8)
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 _BACKGROUND_NICENESS: Final = 10
@@ -134,7 +134,7 @@ class RoundRun:
         self._late_baseline: LateBaseline | None = None
         self._needs_greedy_plan = False
         self.end_of_diagnosis = NEVER  # greedy alone has no time limit
-        self._unplaced_share = 1.0
+        self._n_evictions = 0  # in the best plan so far
         self._indexing_seconds = self._preparing_seconds = self._time.elapsed
         self._stages = StageTimes(self._indexing_seconds)
         self.baseline = BaselineRun(self._cluster, self._time, self._stages, listener)
@@ -415,8 +415,7 @@ class RoundRun:
     def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
         """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
         if value is not None:
-            placed = sum(tier.value for tier in value.tiers if tier.name.startswith("scheduled"))
-            self._unplaced_share = 1 - placed / len(self._cluster.pending)
+            self._n_evictions = sum(tier.value for tier in value.tiers if tier.name.startswith("evicted"))
         end = self._time.end_of_search(self._audit.seconds, value)
         if not self.baseline.is_running:
             return end
@@ -431,8 +430,9 @@ class RoundRun:
         """Estimate the time for output, from greedy's plan or else from the time to prepare the search."""
         if self._late_baseline is None and not self.baseline.is_running:
             return self._greedy_output_seconds
-        fixed, for_unplaced = _OUTPUT_PER_PREPARATION
-        return self._preparing_seconds * (fixed + for_unplaced * self._unplaced_share)
+        fixed, for_entries = _OUTPUT_PER_PREPARATION
+        n_entries = len(self._cluster.pending) + 2 * self._n_evictions  # an eviction has two steps
+        return self._preparing_seconds * (fixed + for_entries * n_entries / max(len(self._cluster.pods), 1))
 
     @cached_property
     def _greedy_output_seconds(self) -> float:
