@@ -24,7 +24,7 @@ from ..models.lifecycle.daemon_doubts import daemons_with_claims, namespaces_ove
 from ..models.lifecycle.daemons import belongs_to_node, is_daemon
 from ..models.lifecycle.owners import is_active, owner_key
 from ..models.lifecycle.rollouts import ROLLOUT_GATE, needs_rollout_gate
-from ..models.plan import Plan
+from ..models.plan import Plan, Step
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
 from ..solver.failures import collected_notes
 
@@ -208,10 +208,11 @@ def conditions_for_moves(
 
 
 def _parts(value: object) -> Iterator[PlanModel]:
-    """Yield the models in a document, but not those inside plans."""
+    """Yield the models in a document, but neither steps nor those inside plans."""
     if isinstance(value, tuple):
         for item in value:
-            yield from _parts(item)
+            if not isinstance(item, str | Step | None):
+                yield from _parts(item)
     elif isinstance(value, PlanModel):
         yield value
         if not isinstance(value, Plan):

@@ -13,14 +13,14 @@ from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
 from ..models.lifecycle.deletions import deleted_with_victims
-from ..models.lifecycle.owners import Owners, is_active, owner_key
+from ..models.lifecycle.owners import Owners, is_active, once_per_workload, owner_key
 from ..models.lifecycle.pod_factory import PodFactory
 from ..models.lifecycle.revisions import could_come_from
 from ..models.lifecycle.unreplaced import unready_predecessors
 from ..models.plan_model import VerdictCondition
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Sequence
+    from collections.abc import Container, Hashable, Iterable, Iterator, Sequence
 
     from ..models.inputs.changes import ChangedCluster
     from ..models.inputs.purchases import Catalogue
@@ -46,13 +46,22 @@ def _fallback_criteria(pod: Pod) -> set[str]:
     return {name for item in pod.spec.topology_spread_constraints for name in item.fallback_criteria}
 
 
+def _replica_traits(pod: Pod) -> Hashable:
+    owner, spec = pod.metadata.controller, pod.spec
+    if owner is None or owner.kind not in ("ReplicaSet", "Job"):
+        return id(pod)
+    return pod.metadata.replica_key, spec.runtime_class_name, id(spec.topology_spread_constraints)
+
+
 def of_new_pods(snapshot: Snapshot, pods: Sequence[Pod], *, fall_back: bool = True) -> Iterator[str]:
     """Yield the assumptions about pods that are created or replaced.
 
     `fall_back` says whether the planner lets spread constraints with `fallbackCriteria` become soft.
     """
-    owners = Owners(snapshot)
-    running_owners = {owner_key(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
+    owners, owner_of = Owners(snapshot), once_per_workload(owner_key)
+    running_owners = {owner_of(pod) for pod in snapshot.pods if pod.spec.node_name} - {("", "")}
+    # One pod stands for its replicas. Those of a StatefulSet may differ by their ordinals.
+    pods = list({_replica_traits(pod): pod for pod in pods}.values())
     runtimes = {None, "", *(item.name for item in snapshot.runtime_classes)}
     with_running_peer = [pod for pod in pods if owner_key(pod) in running_owners]
     without_running_peer = [pod for pod in pods if owner_key(pod) not in running_owners]
@@ -91,12 +100,13 @@ def template_conditions(
     an earlier revision, or have been changed by a webhook or a resize. Only the ReplicaSet shows which.
     """
     factory = PodFactory(snapshot)
+    lacks_replica_set = once_per_workload(factory.owners.lacks_replica_set)
     guessed = tuple(
         pod.key
         for pod in snapshot.pods
         if (pod.spec.node_name if keys is None else pod.key in keys)
+        and lacks_replica_set(pod)
         and is_active(pod)
-        and factory.owners.lacks_replica_set(pod)
         and (template := factory.template(pod))
         and not could_come_from(pod, template)
     )

@@ -20,6 +20,7 @@ from ...models.kubernetes.controllers import Job
 from ...models.lifecycle.daemons import DeletedWithNode, why_deleted_with_node
 from ...models.lifecycle.eviction import ignores_budgets
 from ...models.lifecycle.jobs import failing_jobs, retries_left
+from ...models.lifecycle.owners import PodOwner, once_per_workload
 from ...models.lifecycle.pod_factory import PodFactory
 from ...models.lifecycle.restarts import Restarts, restarts_of
 from ...models.lifecycle.unreplaced import finished_queue_workers, unready_predecessors
@@ -31,8 +32,9 @@ from .protection import do_not_disrupt, local_data
 from .shared_volumes import merged_sets, volume_sharers
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 
+    from ...models.kubernetes.pod import Pod
     from ...models.lifecycle.quotas import QuotaLimit
     from ...models.moves import MoveOptions
     from ..index.cluster import Cluster
@@ -226,39 +228,52 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
     """Yield every reason why running pod i may not move, regardless of other pods."""
     info = cluster.pods[i]
     pod = info.pod
-    annotations = pod.metadata.annotations
     factory = _factory(cluster)
     if ending := why_deleted_with_node(pod, factory.owners.kinds):
         yield ending
         return
-    volumes = local_data(pod)
-    template = factory.template(pod)
-    owner = factory.owners.of(pod)
+    template, has_controller = factory.template(pod), pod.metadata.controller is not None
+    owner, is_replaced = _controller_of(cluster)(pod)
+    if not has_controller:
+        yield "no-controller"
     # The pod's scheduler and that of its template must both have a profile. The default name in a template
     # is ignored: if the pod has another, it was set at admission, and so will that of the replacement be.
-    schedulers = {info.scheduler} | ({(template or pod).spec.scheduler_name} - {"default-scheduler"})
-    use_annotations = not options.ignore_annotations
-    matches_never_move = any(each.matches(info.namespace, info.labels) for each in options.never_move)
-    rules: tuple[tuple[UnmovableReason, bool], ...] = (
-        ("no-controller", pod.metadata.controller is None),
-        ("other-scheduler", not schedulers <= cluster.profiles.keys()),
-        ("never-move", matches_never_move),
-        ("safe-to-evict", use_annotations and annotations.get(SAFE_TO_EVICT) == "false"),
-        ("do-not-disrupt", use_annotations and do_not_disrupt(pod, cluster.snapshot.now)),
-        ("empty-dir", not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes)),
-        ("host-path", not options.ignore_host_path and any(v.host_path is not None for v in volumes)),
-        ("names-node", bool(template and template.spec.node_name)),
-        ("fails-job", isinstance(owner, Job) and retries_left(owner, pod) == 0),
-        ("fails-job", info.key in _restarts(cluster).ends_job),
-        ("not-replaced", info.key in _finished_workers(cluster)),
-        ("not-replaced", pod.metadata.controller is not None and not factory.owners.is_replaced(pod)),
-        ("unready-predecessor", info.key in _behind_unready(cluster)),
-    )
-    yield from (reason for reason, holds in rules if holds)
+    requested = (template or pod).spec.scheduler_name
+    if info.scheduler not in cluster.profiles or not (
+        requested in cluster.profiles or requested == "default-scheduler"
+    ):
+        yield "other-scheduler"
+    if options.never_move and any(each.matches(info.namespace, info.labels) for each in options.never_move):
+        yield "never-move"
+    if pod.metadata.annotations and not options.ignore_annotations:
+        if pod.metadata.annotations.get(SAFE_TO_EVICT) == "false":
+            yield "safe-to-evict"
+        if do_not_disrupt(pod, cluster.snapshot.now):
+            yield "do-not-disrupt"
+    if pod.spec.volumes and (volumes := local_data(pod)):
+        if not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes):
+            yield "empty-dir"
+        if not options.ignore_host_path and any(v.host_path is not None for v in volumes):
+            yield "host-path"
+    if template and template.spec.node_name:
+        yield "names-node"
+    if (isinstance(owner, Job) and retries_left(owner, pod) == 0) or info.key in _restarts(cluster).ends_job:
+        yield "fails-job"
+    if info.key in _finished_workers(cluster) or (has_controller and not is_replaced):
+        yield "not-replaced"
+    if info.key in _behind_unready(cluster):
+        yield "unready-predecessor"
     if len(budgets_covering(cluster, i)) > 1 and not ignores_budgets(pod):
         yield "several-budgets"
     if factory.rejects_replacement(pod):
         yield "not-admitted"
+
+
+@cached(Dependency.INPUT)
+def _controller_of(cluster: Cluster) -> Callable[[Pod], tuple[PodOwner | None, bool]]:
+    """Return a function that gives a pod's controller, if it is known, and whether that replaces pods."""
+    owners = _factory(cluster).owners
+    return once_per_workload(lambda pod: (owners.of(pod), owners.is_replaced(pod)))
 
 
 @cached(Dependency.INPUT)

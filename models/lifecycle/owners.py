@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from hashlib import sha1
 from typing import Final, TypeVar, get_args
-from uuid import NAMESPACE_URL, uuid5
+from uuid import NAMESPACE_URL
 
 from ..kubernetes import spark
 from ..kubernetes.base import KubeModel
@@ -26,6 +27,9 @@ from .surplus import ordinal_of, ordinals_of
 
 _Object = TypeVar("_Object", bound=KubeModel)
 _Owned = TypeVar("_Owned", bound=KubeObject)
+_Value = TypeVar("_Value")
+
+_UID_NAMESPACE: Final = NAMESPACE_URL.bytes
 
 PodOwner = ReplicaSet | StatefulSet | ReplicationController | Job | DaemonSet | Deployment
 
@@ -35,7 +39,11 @@ OWNER_MODELS: Final[Mapping[str, type[PodOwner]]] = {model.__name__: model for m
 
 def stable_uid(kind: str, namespace: str, name: str) -> str:
     """Return a uid that is the same in every run."""
-    return str(uuid5(NAMESPACE_URL, f"kubestow:{kind}/{namespace}/{name}"))
+    # This is `str(uuid5(NAMESPACE_URL, ...))`, in a third of the time.
+    text = f"kubestow:{kind}/{namespace}/{name}".encode()
+    digits = sha1(_UID_NAMESPACE + text, usedforsecurity=False).hexdigest()
+    variant = "89ab"[int(digits[16], 16) % 4]
+    return f"{digits[:8]}-{digits[8:12]}-5{digits[13:16]}-{variant}{digits[17:20]}-{digits[20:32]}"
 
 
 def owned_by(owner: KubeObject, name: str, labels: Mapping[str, str], kind: str = "") -> ObjectMeta:
@@ -77,6 +85,19 @@ def owner_key(item: KubeObject) -> tuple[str, str]:
     """Return the kind and key of an object's controller; both are empty if it has none."""
     owner = item.metadata.controller
     return ("", "") if owner is None else (owner.kind, f"{item.namespace}/{owner.name}")
+
+
+def once_per_workload(compute: Callable[[Pod], _Value]) -> Callable[[Pod], _Value]:
+    """Cache a function that reads only a pod's namespace, labels and owners, which replicas share."""
+    values: dict[Hashable, tuple[_Value, Pod]] = {}  # keeping the pod keeps the ids in its key valid
+
+    def cached(pod: Pod) -> _Value:
+        key = pod.metadata.replica_key
+        if (entry := values.get(key)) is None:
+            entry = values[key] = compute(pod), pod
+        return entry[0]
+
+    return cached
 
 
 def is_controller(owner: KubeObject, item: KubeObject) -> bool:

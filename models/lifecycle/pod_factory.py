@@ -43,7 +43,17 @@ from .injected import with_injected
 from .limit_ranges import claim_violations, range_violations, with_default_resources
 from .new_claims import with_resource_claims, with_volume_claims
 from .new_volumes import with_new_volumes
-from .owners import Owners, PodOwner, owned_by, owner_key, renamed_pod, with_metadata, with_spec, with_status
+from .owners import (
+    Owners,
+    PodOwner,
+    once_per_workload,
+    owned_by,
+    owner_key,
+    renamed_pod,
+    with_metadata,
+    with_spec,
+    with_status,
+)
 from .quotas import Quotas
 from .revisions import outdated_replica_sets
 from .scaling import place_of, template_for
@@ -132,6 +142,7 @@ class PodFactory:
         self._new_volume_claims: set[str] = set()
         # Each value is an old pod and its replacement. Keeping the old pod keeps the ids in the key valid.
         self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}
+        self._template_of_replica = once_per_workload(self._find_template)
 
     @cached_property
     def quotas(self) -> Quotas:
@@ -163,6 +174,11 @@ class PodFactory:
 
     def template(self, pod: Pod) -> PodTemplateSpec | None:
         """Return the template of a pod's replacement, if known. A missing ReplicaSet keeps its own."""
+        owner = pod.metadata.controller
+        is_own = owner is not None and owner.kind not in ("ReplicaSet", "Job")  # it may depend on the ordinal
+        return self._find_template(pod) if is_own else self._template_of_replica(pod)
+
+    def _find_template(self, pod: Pod) -> PodTemplateSpec | None:
         template = self.owners.template(pod)
         if template and self.owners.lacks_replica_set(pod):
             return self._replica_set_templates.get(owner_key(pod), template)
@@ -219,9 +235,9 @@ class PodFactory:
         template = template or self.template(old)
         if template and is_adopted(old) and (owner := self.owners.of(old)):
             return self._new_pod_in_place_of(old, with_spec(owner, template=template))
-        pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
-        is_unedited_daemon = is_daemon(old) and owner_key(old) not in self._snapshot.original_templates
-        if template is None or is_unedited_daemon:
+        is_node_pod = is_daemon(old)
+        if template is None or (is_node_pod and owner_key(old) not in self._snapshot.original_templates):
+            pod = as_recreated(old, self._snapshot.now).model_copy(update={"status": _PENDING})
             # A Deployment's other pods may be of another revision.
             return self.with_admission_changes(pod, old if owner_key(old)[0] == "ReplicaSet" else None)
         key = _replacement_key(old, template)
@@ -230,12 +246,13 @@ class PodFactory:
         # Equivalent replicas share the pod that was built for the first of them. Only its labels and spec are
         # used, and the spec then gets the fields that are specific to `old`.
         _, shared = self._replacements[key]
-        templated = _with_individual_fields(shared, old.spec, template.spec)
-        meta = pod.metadata.model_copy(update={"labels": templated.metadata.labels})
-        pod = pod.model_copy(update={"metadata": meta, "spec": templated.spec})
+        changes = {"creation_timestamp": self._snapshot.now, "deletion_timestamp": None}
+        meta = old.metadata.model_copy(update={**changes, "labels": shared.metadata.labels})
+        spec = _with_individual_fields(shared.spec, old.spec, template.spec)
+        pod = old.model_copy(update={"metadata": meta, "spec": spec, "status": _PENDING})
         if template.spec.volumes:
             pod, _ = with_volume_claims(pod, self.owners.of(old))
-        return pinned_to(pod, target_node(old)) if is_daemon(old) else pod
+        return pinned_to(pod, target_node(old)) if is_node_pod else pod
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
         labels = old.metadata.labels | template.metadata.labels
@@ -260,7 +277,7 @@ class PodFactory:
         group = self._groups.get(f"{old.namespace}/{reference.pod_group_name}") if reference else None
         if group and group.spec.translated_from:
             pod = with_spec(pod, scheduling_group=reference)
-        return _with_queue_and_gpu_share(pod, old.spec)
+        return with_spec(pod, **_queue_and_gpu_share(pod.spec, old.spec))
 
     def _admitted_in_place_of(self, old: Pod, pod: Pod, sibling: Pod | None = None) -> Pod:
         """Like `admitted`, but a pod whose PriorityClass is not in the input gets the old pod's priority."""
@@ -354,26 +371,24 @@ class PodFactory:
         return with_new_volumes(snapshot, self._new_volume_claims)
 
 
-def _with_individual_fields(pod: Pod, old: PodSpec, template: PodSpec) -> Pod:
-    """Give a replacement the fields that the old pod got from elsewhere than its template.
+def _with_individual_fields(spec: PodSpec, old: PodSpec, template: PodSpec) -> PodSpec:
+    """Give a replacement's spec the fields that the old pod got from elsewhere than its template.
 
     Its controller added volumes, such as a StatefulSet's claims, and its group.
     """
-    volumes = {item.name: item for item in (*old.volumes, *template.volumes)}
-    return _with_queue_and_gpu_share(
-        pod,
-        old,
-        volumes=tuple(volumes.values()),
-        scheduling_group=old.scheduling_group or pod.spec.scheduling_group,
-        workload_ref=old.workload_ref or pod.spec.workload_ref,
-    )
+    fields = _queue_and_gpu_share(spec, old)
+    fields["volumes"] = tuple({item.name: item for item in (*old.volumes, *template.volumes)}.values())
+    fields["scheduling_group"] = old.scheduling_group or spec.scheduling_group
+    fields["workload_ref"] = old.workload_ref or spec.workload_ref
+    return spec if fields.items() <= vars(spec).items() else spec.model_copy(update=fields)
 
 
-def _with_queue_and_gpu_share(pod: Pod, old: PodSpec, **other_fields: object) -> Pod:
-    """Give a replacement the fields that the translation of other systems' jobs added to the old pod."""
-    gpu_share_claims = [claim for claim in old.resource_claims if claim.name == SHARE_CLAIM]
-    claims = tuple(dict.fromkeys((*pod.spec.resource_claims, *gpu_share_claims)))
-    return with_spec(pod, queueing=old.queueing, resource_claims=claims, **other_fields)
+def _queue_and_gpu_share(spec: PodSpec, old: PodSpec) -> dict[str, object]:
+    """Return a replacement's fields that the translation of other systems' jobs added to the old pod."""
+    claims = spec.resource_claims
+    if claims or old.resource_claims:
+        claims = tuple(dict.fromkeys((*claims, *(c for c in old.resource_claims if c.name == SHARE_CLAIM))))
+    return {"queueing": old.queueing, "resource_claims": claims}
 
 
 def _replacement_key(old: Pod, template: PodTemplateSpec) -> Hashable:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.pod import Pod
-from .owners import renamed_pod
+from .owners import renamed_pod, workloads_in
 from .pod_factory import PodFactory
 
 if TYPE_CHECKING:
@@ -31,25 +31,36 @@ class WithReplacements:
         The replacements are pending, after all pods of the input.
     replacement : mapping
         Key of a running pod -> key of the pod that replaces it.
+    created : mapping
+        Key of a running pod -> that pod, and its replacement without generated claims.
     """
 
     snapshot: Snapshot
     replacement: Mapping[str, str] = field(default_factory=dict)
+    created: Mapping[str, tuple[Pod, Pod]] = field(default_factory=dict)
 
 
-def with_replacements(snapshot: Snapshot, pods: Iterable[str]) -> WithReplacements:
-    """Return a snapshot with the replacement of each of some pods (keys), in the order of the input."""
+def with_replacements(
+    snapshot: Snapshot, pods: Iterable[str], like: WithReplacements | None = None
+) -> WithReplacements:
+    """Return a snapshot with the replacement of each of some pods (keys), in the order of the input.
+
+    `like` is the result for the same cluster with other nodes or pending pods. Its replacements are reused.
+    """
     selected = frozenset(pods)
     used_keys = {pod.key for pod in snapshot.pods}
     factory = PodFactory(snapshot)
-    replacement: dict[str, str] = {}
+    earlier = like.created if like and workloads_in(like.snapshot) == workloads_in(snapshot) else {}
+    created: dict[str, tuple[Pod, Pod]] = {}
     for pod in snapshot.pods:
-        if pod.key in selected:
-            new = renamed_pod(factory.replacement(pod), _unused_name(pod, used_keys))
+        if (key := pod.key) in selected:
+            pair = earlier.get(key)
+            if pair is None or pair[0] is not pod or pair[1].key in used_keys:
+                pair = pod, renamed_pod(factory.replacement(pod), _unused_name(pod, used_keys))
+            _, new = created[key] = pair
             used_keys.add(new.key)
             factory.store(factory.with_claims(new, old=pod))
-            replacement[pod.key] = new.key
-    return WithReplacements(factory.result(), replacement)
+    return WithReplacements(factory.result(), {key: new.key for key, (_, new) in created.items()}, created)
 
 
 def _unused_name(pod: Pod, used_keys: set[str]) -> str:

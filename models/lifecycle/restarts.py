@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ..kubernetes import ray, volcano
 from ..kubernetes.custom import CustomResource
 from ..kubernetes.workload_units import workload_units
-from .owners import Owners, owner_key
+from .owners import Owners, once_per_workload, owner_key
 
 if TYPE_CHECKING:
     from ..kubernetes.pod import Pod
@@ -61,8 +61,9 @@ def restarts_among(
     running = [pod for pod in all_pods if pod.spec.node_name and not (pod.is_terminal or pod.is_terminating)]
     restarts = Restarts({}, set(), {})
     dependants: dict[str, list[str]] = defaultdict(list)
+    leader_of = once_per_workload(owners.leader_of)
     for pod in running:
-        dependants[owners.leader_of(pod)].append(pod.key)
+        dependants[leader_of(pod)].append(pod.key)
     for pod in running:
         if pod.key in dependants:  # the garbage collector deletes them with it
             restarts.restarted_with[pod.key] = tuple(dict.fromkeys((pod.key, *dependants[pod.key])))

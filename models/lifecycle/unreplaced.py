@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from ..kubernetes.budgets import is_healthy
 from ..kubernetes.controllers import Job, StatefulSet
-from .owners import owner_key
+from .owners import once_per_workload, owner_key
 from .surplus import ordinal_of
 
 if TYPE_CHECKING:
@@ -26,9 +26,9 @@ def finished_queue_workers(snapshot: Snapshot, owners: Owners) -> set[str]:
     if not snapshot.jobs:
         return set()
     succeeded = {owner_key(pod) for pod in snapshot.pods if pod.status.phase == "Succeeded"}
-    workers = set()
+    workers, owner_of = set(), once_per_workload(owners.of)
     for pod in snapshot.pods:
-        job = owners.of(pod)
+        job = owner_of(pod)
         if not isinstance(job, Job):
             continue
         is_work_queue = job.spec.completions is None and job.spec.parallelism is not None
@@ -44,9 +44,9 @@ def unready_predecessors(snapshot: Snapshot, owners: Owners, starting: Container
     """
     members: dict[str, list[Pod]] = defaultdict(list)
     if any(isinstance(item, StatefulSet) for item in owners.workloads.values()):
+        is_ordered = once_per_workload(lambda pod: owners.of(pod) is not None and owners.starts_in_order(pod))
         for pod in snapshot.pods:
-            ordered = owners.of(pod) is not None and owners.starts_in_order(pod)
-            if ordered and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):
+            if is_ordered(pod) and ordinal_of(pod) >= 0 and not (pod.is_terminal or pod.is_terminating):
                 members[owner_key(pod)[1]].append(pod)
     predecessors: dict[str, str] = {}
     for pods in members.values():

@@ -10,8 +10,10 @@ from collections import defaultdict
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...framework.rules.affinity import incoming_term_matches, repelling_keys
-from ...framework.rules.spread import constraints_of, spread_matches
+import numpy as np
+
+from ...framework.rules.affinity_groups import matching_term_groups, term_matcher
+from ...framework.rules.spread import constraints_of, count_matcher
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
 from ...models.results.execution import BlockedBinding
@@ -19,6 +21,7 @@ from ...models.results.execution import BlockedBinding
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from ...framework.index.affinity import AffinityTerm
     from ...framework.index.cluster import Cluster
     from ...framework.planning.moves.moving import MoveCluster
 
@@ -40,12 +43,17 @@ class _AffinityLink(NamedTuple):
     topology_keys: set[str] | None
 
 
-def counts_for(cluster: Cluster, i: int, j: int) -> bool:
-    """Whether pod j counts for a hard spread constraint or the required affinity of pod i."""
-    spread = (item for item in constraints_of(cluster, i) if item.when == "DoNotSchedule")
-    return any(spread_matches(cluster, item, i, j) for item in spread) or any(
-        incoming_term_matches(cluster, term, j) for term in cluster.pods[i].terms.required_affinity
-    )
+def matched_classes(cluster: Cluster, terms: Iterable[AffinityTerm]) -> set[int]:
+    """Return the count classes that match any of some terms of an incoming pod."""
+    matchers = (term_matcher(cluster, term) for term in terms)
+    return {each for matcher in matchers if matcher for each in matcher.weight_by_count_class}
+
+
+def counted_classes(cluster: Cluster, i: int) -> set[int]:
+    """Return the count classes that count for a hard spread constraint or the required affinity of pod i."""
+    matchers = (count_matcher(cluster, c) for c in constraints_of(cluster, i) if c.when == "DoNotSchedule")
+    by_spread = {each for matcher in matchers if matcher for each in matcher.weight_by_count_class}
+    return by_spread | matched_classes(cluster, cluster.pods[i].terms.required_affinity)
 
 
 def has_ordering_rules(cluster: Cluster, i: int) -> bool:
@@ -64,14 +72,15 @@ def related_workloads(cluster: Cluster, workloads: Mapping[int, str]) -> dict[st
     samples = {
         (workload, cluster.pods[i].cls_ignoring_claims): i for i, workload in workloads.items()
     }.values()
+    by_count_class: dict[int, set[str]] = defaultdict(set)
+    for i in samples:
+        by_count_class[cluster.pods[i].count_class].add(workloads[i])
     related: dict[str, set[str]] = defaultdict(set)
     for i in samples:
-        if not has_ordering_rules(cluster, i):
-            continue
-        for j in samples:
-            if counts_for(cluster, i, j):
-                related[workloads[i]].add(workloads[j])
-                related[workloads[j]].add(workloads[i])
+        for count_class in counted_classes(cluster, i):
+            for other in by_count_class.get(count_class, ()):
+                related[workloads[i]].add(other)
+                related[other].add(workloads[i])
     return {workload: tuple(sorted(others)) for workload, others in sorted(related.items())}
 
 
@@ -88,16 +97,15 @@ def blocked_bindings(move_cluster: MoveCluster, changes: Iterable[object]) -> It
         if not binding:
             leaving = [(change.pod, int(location[change.pod])) for change in run if isinstance(change, Leave)]
             continue
-        bindings = [change for change in run if isinstance(change, Bind)]
+        pods, nodes = map(list, zip(*((c.pod, c.node) for c in run if isinstance(c, Bind)), strict=True))
         conflicts.begin_batch(leaving)
         # Add the new pods while the leaving ones still count, as they do until they have terminated.
-        for bind in bindings:
-            location[bind.pod] = bind.node
-            requested[:, bind.node] += cluster.usage[bind.pod]
-            pod_count[bind.node] += 1
-        for pod, node in ((bind.pod, bind.node) for bind in bindings):
-            exceeded = (requested[:, node] > cluster.allocatable[:, node]) & (cluster.usage[pod] > 0)
-            full = bool(exceeded.any() or pod_count[node] > cluster.allowed_pods[node])
+        location[pods] = nodes
+        np.add.at(requested.T, nodes, cluster.usage[pods])
+        np.add.at(pod_count, nodes, 1)
+        exceeded = (requested[:, nodes] > cluster.allocatable[:, nodes]).T & (cluster.usage[pods] > 0)
+        is_full = exceeded.any(axis=1) | (pod_count[nodes] > cluster.allowed_pods[nodes])
+        for pod, node, full in zip(pods, nodes, is_full.tolist(), strict=True):
             if blockers := conflicts.blockers(pod, node, full=full):
                 keys = tuple(cluster.pods[i].key for i in blockers)
                 yield BlockedBinding(pod=cluster.pods[pod].key, node=cluster.node_names[node], by=keys)
@@ -177,11 +185,17 @@ class _Conflicts:
         """Return the leaving pods that a pod's affinity or anti-affinity involves, cached by class."""
         cluster, info = self._cluster, self._cluster.pods[pod]
         if info.count_class not in self._linked:
-            links = self._linked[info.count_class] = []
-            for others in self._by_class.values():
-                other, _ = others[0]  # one pod stands for its class
-                if any(incoming_term_matches(cluster, term, other) for term in info.terms.required_affinity):
-                    links.append(_AffinityLink(others, topology_keys=None))
-                elif keys := repelling_keys(cluster, pod, other):
-                    links.append(_AffinityLink(others, keys))
+            keys: dict[int, set[str]] = defaultdict(set)
+            for term in info.terms.required_anti_affinity:
+                for count_class in matched_classes(cluster, [term]):
+                    keys[count_class].add(term.topology_key)
+            for group in matching_term_groups(cluster, "required_anti_affinity", pod):
+                for count_class in group.carriers.weight_by_count_class:
+                    keys[count_class].add(group.term.topology_key)
+            attracting = matched_classes(cluster, info.terms.required_affinity)
+            self._linked[info.count_class] = [
+                _AffinityLink(self._by_class[each], None if each in attracting else keys[each])
+                for each in attracting.union(keys)
+                if each in self._by_class
+            ]
         return self._linked[info.count_class]

@@ -16,14 +16,13 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.index.taints import tolerates
-from ...framework.rules.affinity import repelling_keys
 from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ...models.lifecycle.node_factory import CORDON_TAINT
-from .dependencies import counts_for, has_ordering_rules
+from .dependencies import counted_classes, has_ordering_rules, matched_classes
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Container, Iterable, Mapping, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
@@ -64,36 +63,38 @@ def unsteered_workloads(
     if not target or move_cluster.rules.nominees or not all_leave_cordoned_nodes:
         return {}
     state = State.initial(cluster)
-    nodes = sorted(set(target.values()))
+    nodes = np.unique(list(target.values()))
     # `free` has a row for each resource, then one for pod slots, and a column for each target node.
     free = np.vstack((cluster.allocatable - state.requested, cluster.allowed_pods - state.pod_count))
     free = free[:, nodes]
-    size = {i: np.append(cluster.usage[i], 1) for i in target}
-    max_size = np.max(list(size.values()), axis=0)  # for each resource, the largest request of any moved pod
+    sizes = np.column_stack((cluster.usage[list(target)], np.ones(len(target), dtype=np.int64)))
+    size = dict(zip(target, sizes, strict=True))
+    max_size = sizes.max(axis=0)  # for each resource, the largest request of any moved pod
     pods: dict[str, list[int]] = defaultdict(list)
     for i in target:
         pods[workloads[i]].append(i)
     # One pod stands for all pods that differ only in their claims.
-    samples = list({cluster.pods[i].cls_ignoring_claims: i for i in target}.values())
-    constraining = [
-        i for i in samples if has_ordering_rules(cluster, i) or cluster.pods[i].terms.required_anti_affinity
-    ]
+    constrained: set[int] = set()
+    for i in {cluster.pods[i].cls_ignoring_claims: i for i in target}.values():
+        constrained |= counted_classes(cluster, i)
+        constrained |= matched_classes(cluster, cluster.pods[i].terms.required_anti_affinity)
     unsteered: dict[str, tuple[str, ...]] = {}
     reachable: dict[str, Bools] = {}  # the target nodes that an unsteered workload's pods might choose
     for workload, members in pods.items():
         i = members[0]
         if len({cluster.pods[k].cls for k in members}) > 1 or not _is_independent(
-            move_cluster, i, constraining
+            move_cluster, i, constrained
         ):
             continue
         framework = framework_for(cluster, i)
         to_fill = _pods_to_fill(free, size[i], max_size)
-        to_fill = np.where(np.isin(nodes, framework.bindable(state, i)), to_fill, 0)
+        if to_fill.sum() >= len(target):  # otherwise the filters need not run
+            to_fill = np.where(np.isin(nodes, framework.bindable(state, i), kind="table"), to_fill, 0)
         if to_fill.sum() >= len(target):  # the other moved pods are too few to fill all its nodes
             roomiest = _roomiest_columns(to_fill, n_moved=len(target))
             unsteered[workload] = tuple(sorted(cluster.node_names[nodes[k]] for k in roomiest))
             reachable[workload] = framework.static_mask(i)[nodes]
-    column = {node: k for k, node in enumerate(nodes)}
+    column = {node: k for k, node in enumerate(nodes.tolist())}
     bindings = {
         workload: [(column[target[i]], size[i]) for i in members] for workload, members in pods.items()
     }
@@ -136,27 +137,32 @@ def _harmless_workloads(
     repeats until nothing changes.
     """
     unsteered = set(reachable)
+    steered_usage, worst_case_usage = np.zeros_like(free), np.zeros_like(free)
+
+    def worst_case(workload: str) -> Ints:
+        _, size = bindings[workload][0]  # its pods are equivalent
+        return np.outer(size * len(bindings[workload]), reachable[workload])
+
+    for workload in unsteered:
+        worst_case_usage += worst_case(workload)
+    newly_steered = bindings.keys() - unsteered
     while unsteered:
-        steered_usage, worst_case_usage = np.zeros_like(free), np.zeros_like(free)
-        for workload, pods in bindings.items():
-            if workload in unsteered:
-                _, size = pods[0]  # its pods are equivalent
-                worst_case_usage += np.outer(size * len(pods), reachable[workload])
-            else:
-                for column, size in pods:
-                    steered_usage[:, column] += size
+        for column, size in (pod for workload in newly_steered for pod in bindings[workload]):
+            steered_usage[:, column] += size
         contested = ((steered_usage > 0) & (steered_usage + worst_case_usage > free)).any(axis=0)
-        conflicting = {workload for workload in unsteered if (reachable[workload] & contested).any()}
-        if not conflicting:
+        newly_steered = {workload for workload in unsteered if (reachable[workload] & contested).any()}
+        if not newly_steered:
             break
-        unsteered -= conflicting
+        unsteered -= newly_steered
+        for workload in newly_steered:
+            worst_case_usage -= worst_case(workload)
     return unsteered
 
 
-def _is_independent(move_cluster: MoveCluster, i: int, constraining: Iterable[int]) -> bool:
+def _is_independent(move_cluster: MoveCluster, i: int, constrained: Container[int]) -> bool:
     """Whether pod i interacts with the other moved pods only by competing for capacity.
 
-    `constraining` has the moved pods whose affinity, anti-affinity or hard spread may select pod i.
+    `constrained` has the count classes that the affinity, anti-affinity or hard spread of a moved pod selects.
     """
     cluster = move_cluster.cluster
     info = cluster.pods[i]
@@ -168,6 +174,6 @@ def _is_independent(move_cluster: MoveCluster, i: int, constraining: Iterable[in
         or any(volume.persistent_volume_claim or volume.ephemeral for volume in spec.volumes)
         or tolerates_cordons(cluster, i)
         or has_ordering_rules(cluster, i)
-        or any(counts_for(cluster, j, i) or repelling_keys(cluster, j, i) for j in constraining)
+        or info.count_class in constrained
         or info.terms.required_anti_affinity
     )

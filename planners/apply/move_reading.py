@@ -176,7 +176,7 @@ def _require_valid_steps(file: str, moves: Moves) -> None:
             evicted.discard(pod.pod)
         else:  # `leave`
             valid = True
-        n_fields_set = len(step.model_dump())  # the serialiser of a step omits the fields that are None
+        n_fields_set = sum(value is not None for value in vars(step).values())
         expected_fields = 2 if step.bind else 1  # a binding also names its node
         if not valid or n_fields_set != expected_fields:
             raise InputError(

@@ -14,7 +14,7 @@ import numpy as np
 
 from ....models.kubernetes.controllers import Job
 from ....models.lifecycle.jobs import retries_left
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, once_per_workload
 from ...rules.eviction_budgets import EvictionBudget, budgets_covering, eviction_budgets
 from .ready_replicas import ReadyReplicas
 
@@ -101,10 +101,10 @@ class Allowances:
 
     def _find_retry_limits(self, replacement: Mapping[int, int]) -> None:
         """Fill `jobs` and `job_of` for the Jobs that survive only a limited number of evictions."""
-        owners = Owners(self._cluster.snapshot)
+        owner_of = once_per_workload(Owners(self._cluster.snapshot).of)
         for old, new in replacement.items():
             pod = self._cluster.pods[old].pod
-            job = owners.of(pod)
+            job = owner_of(pod)
             if not isinstance(job, Job):
                 continue
             retries = retries_left(job, pod)

@@ -6,14 +6,14 @@ movable pod is added to the index in advance, as a pending pod.
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
-from ....models.lifecycle.replacements import with_replacements
+from ....models.lifecycle.replacements import WithReplacements, with_replacements
 from ....models.memory import bulk_allocation
 from ....models.progress import ProgressListener, ignore_progress
 from ...build import build_cluster
@@ -43,6 +43,8 @@ class MoveCluster:
         The running pods that may move, by their index in `cluster`.
     replacement_by_pod, original_by_replacement : mapping
         Map each running pod to its replacement, and each replacement to its running pod.
+    recreated : WithReplacements or None
+        The replacements as their controllers create them, for a similar cluster to reuse.
     """
 
     cluster: Cluster
@@ -50,6 +52,7 @@ class MoveCluster:
     replacement_by_pod: Mapping[int, int]
     original_by_replacement: Mapping[int, int]
     rules: MoveRules
+    recreated: WithReplacements | None = None
 
     @classmethod
     def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> MoveCluster:
@@ -84,6 +87,7 @@ def move_cluster_from(
     drain: bool = False,
     rolling: bool = False,
     safe_targets: bool = True,
+    like: MoveCluster | None = None,
 ) -> MoveCluster:
     """Index a cluster again, with the replacements of its movable pods.
 
@@ -98,6 +102,8 @@ def move_cluster_from(
         evicted as a whole then cannot move, and the cordons that spread constraints see change over time.
     safe_targets : bool
         Whether replacements avoid the nodes on which they would not run, which kube-scheduler does not.
+    like : MoveCluster, optional
+        The result for the same cluster with other nodes or pending pods, whose replacements are reused.
     """
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
@@ -105,7 +111,8 @@ def move_cluster_from(
     if drain:  # evicting one member of some groups restarts them all
         selected.update(i for members in restart_sets(before, on_selected_nodes) for i in members)
     movable_pods = movable(before, options, selected, all_move=drain, whole_groups=not rolling)
-    with_new = with_replacements(before.snapshot, (pods[i].key for i in movable_pods.pods if i in selected))
+    keys = (pods[i].key for i in movable_pods.pods if i in selected)
+    with_new = with_replacements(before.snapshot, keys, like.recreated if like else None)
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_safe_targets(before, with_new, drain=drain) if safe_targets else with_new.snapshot
     snapshot = with_movable_groups(snapshot)
@@ -117,7 +124,7 @@ def move_cluster_from(
             return rolling or before.pod_index.get(pod.key) not in on_selected_nodes
 
         snapshot = with_opened_budgets(snapshot, can_take_over)
-    cluster = build_cluster(snapshot, watch, like=before)
+    cluster = build_cluster(snapshot, watch, like=like.cluster if like else before)
     index = cluster.pod_index
     replacement = {index[old]: index[new] for old, new in with_new.replacement.items()}
     spread = DrainSpread(cluster, replacement.values() if drain else (), rolling=rolling)
@@ -130,4 +137,4 @@ def move_cluster_from(
     rules = MoveRules(
         cluster, replacement, evicted_only_whole, spread, quotas, restart_groups, live_migrating
     )
-    return MoveCluster.of(rules, movable_pods)
+    return replace(MoveCluster.of(rules, movable_pods), recreated=with_new)

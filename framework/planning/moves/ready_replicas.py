@@ -13,13 +13,14 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ....models.kubernetes.budgets import is_healthy
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, once_per_workload
 from ...rules.eviction_budgets import budgets_covering
 from ...state.moves import Bind, Mark
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
+    from ....models.kubernetes.pod import Pod
     from ...index.cluster import Cluster
     from ...state.state import State
 
@@ -29,7 +30,9 @@ T = TypeVar("T")
 _MAX_RETRIES: Final = 8
 
 
-def _protected_by_budget(cluster: Cluster, owners: Owners, ready: Mapping[str, list[int]]) -> list[str]:
+def _protected_by_budget(
+    cluster: Cluster, workload_of: Callable[[Pod], str], ready: Mapping[str, list[int]]
+) -> list[str]:
     """Return the workloads whose ready pods have a budget that requires a healthy pod.
 
     Budgets that also cover other workloads do not count.
@@ -38,7 +41,7 @@ def _protected_by_budget(cluster: Cluster, owners: Owners, ready: Mapping[str, l
     if ready:
         for i in cluster.bound:
             for budget in budgets_covering(cluster, i):
-                covered[budget.index].add(owners.workload_name(cluster.pods[i].pod))
+                covered[budget.index].add(workload_of(cluster.pods[i].pod))
 
     def has_own_budget(i: int) -> bool:
         return any(
@@ -67,11 +70,11 @@ class ReadyReplicas:
     def __init__(self, cluster: Cluster, replacement: Mapping[int, int]) -> None:
         ready: dict[str, list[int]] = defaultdict(list)
         unready: dict[str, list[int]] = defaultdict(list)
-        owners = Owners(cluster.snapshot)
+        workload_of = once_per_workload(Owners(cluster.snapshot).workload_name)
         running = cluster.bound if replacement else ()
         for i in running:
             info = cluster.pods[i]
-            workload = owners.workload_name(info.pod)
+            workload = workload_of(info.pod)
             if workload and not info.terminating:
                 # No budget is involved here, so no pod counts as already granted an eviction (`disrupted`).
                 healthy = is_healthy(info.pod, disrupted={}, now=cluster.snapshot.now)
@@ -81,7 +84,7 @@ class ReadyReplicas:
             if any(i in replacement for i in (*pods, *ready.get(workload, ()))):
                 self.unready += pods
         partly_ready = {workload: ready[workload] for workload in unready if workload in ready}
-        for workload in _protected_by_budget(cluster, owners, partly_ready):
+        for workload in _protected_by_budget(cluster, workload_of, partly_ready):
             del ready[workload]  # the exception above: its budget prevents an outage
         # Only a workload whose ready pods are all movable can have an outage. Its *members* are these pods
         # and their replacements.

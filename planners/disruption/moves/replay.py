@@ -75,7 +75,7 @@ def changes_of(move_cluster: MoveCluster, steps: Sequence[MoveStep]) -> list[Cha
     changes: list[Change | Deallocate] = []
     claims = {key: claim for claim, key in enumerate(claim_keys(cluster))}
     for number, step in enumerate(steps):
-        fields = step.model_dump()  # the serialiser of a step omits the fields that are None
+        fields = {name: value for name, value in vars(step).items() if value is not None}
         node_name = fields.pop("node", None)
         pod = cluster.pod_index.get(step.mark or step.leave or step.bind or "")
         node = cluster.node_index.get(step.cordon or step.uncordon or node_name or "")
@@ -145,7 +145,7 @@ class _ReplayState:
         self.state = state
         self._move_cluster = move_cluster
         self._cluster = move_cluster.cluster
-        self._closed = closed
+        self._uncordoned = move_cluster.nodes_except(closed)
         self._waiting = waiting  # pods that are pending in the input, and may still be bound
         self._admitted: set[int] = set()  # those of them that have been bound
         self._marked: set[int] = set()
@@ -178,13 +178,13 @@ class _ReplayState:
                 error = self._deallocate(claim_keys(self._cluster)[claim])
             case Cordon(node):
                 error = ""
-                self._closed.add(node)
+                self._uncordoned[node] = False
             case Uncordon(node):
                 name = self._cluster.node_names[node]
-                error = "" if node in self._closed else f"uncordons {name}, which is not cordoned"
+                error = f"uncordons {name}, which is not cordoned" if self._uncordoned[node] else ""
                 if not self._rules.migrating.isdisjoint(self._in_transit):
                     error = f"uncordons {name} during a migration"
-                self._closed.discard(node)
+                self._uncordoned[node] = True
                 self._in_transit = {
                     i: (old, source if source != node else -1)
                     for i, (old, source) in self._in_transit.items()
@@ -254,14 +254,12 @@ class _ReplayState:
         old, source = self._in_transit[pod]
         if node == source and not self._rules.may_return(pod):
             return f"{action}, which {cluster.pods[old].key} has just left"
-        if node in self._closed:
+        if not self._uncordoned[node]:
             return f"{action}, which is not accepting pods"
         status = framework_for(cluster, pod).filter_node(state, pod, node)
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
-        if rejection := self._rules.why_binding_refused(
-            state, pod, node, self._move_cluster.nodes_except(self._closed)
-        ):
+        if rejection := self._rules.why_binding_refused(state, pod, node, self._uncordoned):
             return f"{action}, where {rejection}"
         apply_moves(cluster, state, [Bind(pod, node)])
         del self._in_transit[pod]
@@ -270,7 +268,7 @@ class _ReplayState:
 
     def _admit(self, pod: int, node: int, action: str) -> str:
         """Bind a pod that is pending in the input. Group rules are checked at the end."""
-        if node in self._closed:
+        if not self._uncordoned[node]:
             return f"{action}, which is not accepting pods"
         status = framework_for(self._cluster, pod).filter_node(self.state, pod, node)
         if not status.ok:

@@ -124,11 +124,15 @@ class MoveRound:
 
 
 def move_round(
-    snapshot: Snapshot, request: MoveRequest, listener: ProgressListener = ignore_progress
+    snapshot: Snapshot,
+    request: MoveRequest,
+    listener: ProgressListener = ignore_progress,
+    like: MoveCluster | None = None,
 ) -> MoveRound:
     """Find the movable pods and create their replacements.
 
-    Pending pods are part of the round only if they are to be admitted.
+    Pending pods are part of the round only if they are to be admitted. `like` is from a round on the same
+    cluster with other nodes, and saves time.
 
     Raises
     ------
@@ -147,14 +151,14 @@ def move_round(
         )
         snapshot = replace(snapshot, pods=tuple(pods))
     snapshot = replace(snapshot, limits=EvictionLimits(evictions=0))
-    input_cluster = build_cluster(snapshot, listener)
+    input_cluster = build_cluster(snapshot, listener, like=like.cluster if like else None)
     require_supported(input_cluster)
     held_by_pdb = _blocked_by_pdbs(input_cluster, request.options)
 
     def gets_replacement(pod: str, _node: str) -> bool:
         return input_cluster.pod_index[pod] not in held_by_pdb
 
-    move_cluster = move_cluster_from(input_cluster, request.options, gets_replacement, listener)
+    move_cluster = move_cluster_from(input_cluster, request.options, gets_replacement, listener, like=like)
     unmovable = _unmovable_pods(move_cluster, held_by_pdb)
     for name, reason in _nodes_held_by_rules(input_cluster, move_cluster, admits=admits):
         protected.setdefault(name, reason)

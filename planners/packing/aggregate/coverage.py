@@ -73,9 +73,9 @@ class Coverage:
         running = list(_running_groups(problem, variables.existing, within_domains=within_domains))
         masks = [problem.classes[c].mask for c in self._pending_classes.tolist()]
         masks += [group.region for group in running]
-        self._region_of_group = np.array(
-            [regions.index_of(mask) for mask in with_checkpoints(masks)], dtype=np.int64
-        )
+        distinct = {id(mask): mask for mask in masks}
+        number = {key: regions.index_of(mask) for key, mask in with_checkpoints(distinct.items())}
+        self._region_of_group = np.array([number[id(mask)] for mask in masks], dtype=np.int64)
         # The nodes of each region, as a mask and as packed bits.
         self._mask_of_region = np.array(regions.masks, dtype=np.bool_).reshape(-1, problem.cluster.n_nodes)
         self._mask_of_region &= variables.copies > 0
@@ -96,9 +96,10 @@ class Coverage:
         usage = np.minimum.reduceat(dimension.usage[self._victims], self._first_victim)
         amounts = np.append(dimension.demand[self._pending_classes], usage)
         groups = np.flatnonzero(amounts)  # those that consume this dimension
+        regions, position = np.unique(self._region_of_group[groups], return_inverse=True)
+        bits = self._bits_of_region[regions]
         for nodes in with_checkpoints(self._node_sets(groups)):
-            nodes_outside = self._bits_of_region[self._region_of_group[groups]] & ~np.packbits(nodes)
-            confined = groups[~nodes_outside.any(axis=1)]
+            confined = groups[~(bits & ~np.packbits(nodes)).any(axis=1)[position]]
             is_pending = confined < len(self._pending_classes)
             supply = dimension.supply * nodes
             for unit in (
@@ -136,8 +137,13 @@ def _running_groups(problem: Problem, existing: Bools, *, within_domains: bool) 
         keys = [key for key in keys if not has_domain_per_node(cluster, key, new_nodes)]
         # `within_domains` only guides a proposal, so one topology key is enough if there are several.
         domains = cluster.domains(keys[0]).ids if keys and within_domains else None
+        by_domain: dict[int, Bools] = {}
         for victim in victims:
-            nodes = region if domains is None else region & (domains == domains[victim.node])
+            nodes = region
+            if domains is not None:
+                if (own_domain := int(domains[victim.node])) not in by_domain:
+                    by_domain[own_domain] = region & (domains == own_domain)
+                nodes = by_domain[own_domain]
             yield _RunningPods(nodes, [victim.index], victim.size)
         # Transfer the pods that a domain must hold from the whole region, counted above, to that domain.
         indices = [victim.index for victim in victims]
