@@ -10,6 +10,7 @@ from typing import Any, Final
 
 MOVED: Final[dict[str, str]] = {
     "planners.capacity.consolidate.master": "planners.capacity.provision.master",
+    "planners.capacity.provision.spare_core": "planners.spare_core",
     "commands.suites": "api.suites",
     "solver.polish.finishing": "solver.finishing",
     "reports.output_file": "models.output_file",

@@ -258,7 +258,13 @@ def rebalance(
     options, cluster = search_options(search), planner_cluster(instance)
     snapshot = cluster.snapshot if goal == "admit" else with_new_pods_running(cluster.snapshot)
     answer = search_moves(
-        snapshot, request, options, progress, frontier=frontier, **progress_arguments(progress)
+        snapshot,
+        request,
+        options,
+        progress,
+        frontier=frontier,
+        with_execution=True,
+        **progress_arguments(progress),
     )
     if goal != "admit":
         return _advice_on_running_pods(answer, cluster, snapshot)
@@ -366,6 +372,7 @@ def consolidate(
         group_label,
         options,
         begin=begin,
+        applied_to=cluster.snapshot,
         **progress_arguments(progress),
     )
     conditions = (
@@ -395,13 +402,14 @@ def _applicable_advice(
     answer: MoveAnswer, cluster: Cluster, notes: Sequence[str], snapshot: Snapshot | None = None
 ) -> Advice[MoveAnswer]:
     """Add to an answer its notes, its conditions, and the details that `kubestow apply-plan` needs."""
-    from ..planners.apply.execution import with_execution
+    from ..models.results.drain import Drain
+    from ..planners.apply.execution import with_execution, with_refusal
 
     snapshot = snapshot or cluster.snapshot
     conditions = conditions_for_moves(answer, snapshot)
-    return made_from(
-        Advice(with_notes_and_conditions(with_execution(answer, snapshot), notes, conditions)), cluster
-    )
+    # The other planners add the execution themselves, from their own index and within their time limit.
+    answer = with_execution(answer, snapshot) if isinstance(answer, Drain) else with_refusal(answer)
+    return made_from(Advice(with_notes_and_conditions(answer, notes, conditions)), cluster)
 
 
 def _offers(

@@ -26,6 +26,7 @@ from ..models.lifecycle.owners import is_active, owner_key
 from ..models.lifecycle.rollouts import ROLLOUT_GATE, needs_rollout_gate
 from ..models.plan import Plan, Step
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
+from ..models.results.execution import Execution
 from ..solver.failures import collected_notes
 
 if TYPE_CHECKING:
@@ -208,10 +209,10 @@ def conditions_for_moves(
 
 
 def _parts(value: object) -> Iterator[PlanModel]:
-    """Yield the models in a document, but neither steps nor those inside plans."""
+    """Yield the models in a document, but neither steps, an execution, nor those inside plans."""
     if isinstance(value, tuple):
         for item in value:
-            if not isinstance(item, str | Step | None):
+            if not isinstance(item, str | Step | Execution | None):
                 yield from _parts(item)
     elif isinstance(value, PlanModel):
         yield value

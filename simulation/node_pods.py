@@ -14,7 +14,7 @@ from ..models.kubernetes.controllers import DaemonSet, DaemonSetSpec
 from ..models.kubernetes.meta import ObjectMeta
 from ..models.kubernetes.pod import Pod, PodStatus, PodTemplateSpec
 from ..models.kubernetes.requests import in_units, pod_requests
-from ..models.lifecycle.daemons import is_daemon, is_mirror, pinned_to
+from ..models.lifecycle.daemons import belongs_to_node, is_daemon, is_mirror, pinned_to
 from ..models.lifecycle.owners import owned_by, owner_key, with_spec
 from ..models.lifecycle.pod_factory import PodFactory, daemons_on
 
@@ -30,13 +30,14 @@ class NewNodePodFactory:
 
     def __init__(self, before: Snapshot, after: Snapshot) -> None:
         self._after = after
-        self._factory = PodFactory(replace(after, pods=before.pods))
+        node_pods = tuple(filter(belongs_to_node, before.pods))  # only these are siblings of the new pods
+        self._factory = PodFactory(replace(after, pods=node_pods))
         self._shared: dict[tuple[str, ...], list[Pod]] = {}
         # Pods without a template in the input, by (kind, key) of their owner, and then by node. For a static
         # pod, the key is its own without the node suffix.
         self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
         daemon_set_keys = {item.key for item in after.daemon_sets}
-        for pod in before.pods:
+        for pod in node_pods:
             if not (node := pod.spec.node_name) or pod.is_terminal:
                 continue
             if is_mirror(pod):

@@ -98,6 +98,7 @@ class ParseCache:
         """Release the earlier cluster's entries, and drop tables that are too large to pass on."""
         self._pods_before = {}
         self._nodes_before = {}
-        if len(self.signatures) > _MAX_ENTRIES:
+        # A signature includes the pod's node, so a large cluster has about as many as it has pods.
+        if len(self.signatures) > _MAX_ENTRIES + len(self._columns[0]):
             self.signatures = {}
             self.resources = ()

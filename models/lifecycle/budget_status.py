@@ -6,10 +6,11 @@ Others are recomputed as the disruption controller does.
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterable
 from dataclasses import replace
 
 from ..kubernetes.budgets import fill_status
+from ..kubernetes.label_index import LabelIndex
 from ..kubernetes.pod import Pod
 from ..kubernetes.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
 from ..snapshot import Snapshot
@@ -48,13 +49,24 @@ def _same_budget_inputs(before: Snapshot, after: Snapshot) -> bool:
     return (
         workloads_in(before) == workloads_in(after)
         and before.custom_resources == after.custom_resources
-        and len(before.pods) == len(after.pods)
+        and len(before.pods) <= len(after.pods)
         and all(
             one is other or _counts_equally(one, other)
-            for one, other in zip(before.pods, after.pods, strict=True)
+            for one, other in zip(before.pods, after.pods, strict=False)
         )
+        and not _selects_any(after.pod_disruption_budgets, after.pods[len(before.pods) :])
         and [(item.key, item.spec) for item in before.pod_disruption_budgets]
         == [(item.key, item.spec) for item in after.pod_disruption_budgets]
+    )
+
+
+def _selects_any(budgets: Iterable[PodDisruptionBudget], pods: Iterable[Pod]) -> bool:
+    """Whether a budget selects one of some pods, such as the DaemonSet pods of new nodes."""
+    index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in pods])
+    return any(
+        index.select((budget.namespace,), selector.compiled)
+        for budget in budgets
+        if (selector := budget.spec.selector) is not None
     )
 
 

@@ -14,11 +14,13 @@ from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import cached_property
+from operator import itemgetter
 from typing import Any, Final
 
 from ..kubernetes.admission import PriorityClasses, admit
 from ..kubernetes.admission_policies import LimitRange
 from ..kubernetes.annotations import VPA_UPDATES
+from ..kubernetes.base import copy_with
 from ..kubernetes.controllers import DaemonSet, Deployment
 from ..kubernetes.defaulting import default_pod
 from ..kubernetes.features import FeatureGates
@@ -50,6 +52,7 @@ from .owners import (
     owned_by,
     owner_key,
     renamed_pod,
+    stable_uid,
     with_metadata,
     with_spec,
     with_status,
@@ -59,6 +62,9 @@ from .revisions import outdated_replica_sets
 from .scaling import place_of, template_for
 
 _PENDING: Final = PodStatus(phase="Pending")
+# The controllers whose new pods do not depend on a name or a node.
+_INTERCHANGEABLE_KINDS: Final = ("ReplicaSet", "Job")
+_SPEC_WITHOUT_NODE: Final = itemgetter(*(name for name in PodSpec.model_fields if name != "node_name"))
 _PRIORITY_FIELDS: Final = (
     "priority",
     "priority_class_name",
@@ -142,6 +148,8 @@ class PodFactory:
         self._new_volume_claims: set[str] = set()
         # Each value is an old pod and its replacement. Keeping the old pod keeps the ids in the key valid.
         self._replacements: dict[Hashable, tuple[Pod, Pod]] = {}
+        # The same for whole pods: an old pod's spec, that pod, and its replacement.
+        self._first_replicas: dict[Hashable, tuple[object, Pod, Pod]] = {}
         self._template_of_replica = once_per_workload(self._find_template)
 
     @cached_property
@@ -152,12 +160,16 @@ class PodFactory:
     @cached_property
     def _siblings(self) -> dict[tuple[str, str], Pod]:
         """The newest running pod that each workload has created."""
-        newest = {}
+        newest, owner_of = {}, once_per_workload(self.owners.of)
+        by_owner: dict[int, tuple[PodOwner, Pod]] = {}
         running = (pod for pod in self._snapshot.pods if pod.spec.node_name and not pod.is_terminal)
         for pod in sorted(running, key=lambda pod: pod.metadata.creation_timestamp or self._snapshot.now):
-            if (owner := self.owners.of(pod)) and not is_adopted(pod):
-                newest[owner.kind, owner.key] = pod
-                newest[owner_key(owner)] = pod  # such as the Deployment of a ReplicaSet
+            if (owner := owner_of(pod)) and not is_adopted(pod):
+                by_owner.pop(id(owner), None)  # so that the owners end in the order of their newest pods
+                by_owner[id(owner)] = owner, pod
+        for owner, pod in by_owner.values():
+            newest[owner.kind, owner.key] = pod
+            newest[owner_key(owner)] = pod  # such as the Deployment of a ReplicaSet
         newest.pop(("", ""), None)  # the `owner_key` of a workload without a controller
         return newest
 
@@ -175,7 +187,7 @@ class PodFactory:
     def template(self, pod: Pod) -> PodTemplateSpec | None:
         """Return the template of a pod's replacement, if known. A missing ReplicaSet keeps its own."""
         owner = pod.metadata.controller
-        is_own = owner is not None and owner.kind not in ("ReplicaSet", "Job")  # it may depend on the ordinal
+        is_own = owner is not None and owner.kind not in _INTERCHANGEABLE_KINDS
         return self._find_template(pod) if is_own else self._template_of_replica(pod)
 
     def _find_template(self, pod: Pod) -> PodTemplateSpec | None:
@@ -253,6 +265,31 @@ class PodFactory:
         if template.spec.volumes:
             pod, _ = with_volume_claims(pod, self.owners.of(old))
         return pinned_to(pod, target_node(old)) if is_node_pod else pod
+
+    def renamed_replacement(self, old: Pod, name: str) -> Pod:
+        """Return `replacement` under another name. Replicas with equal specs get the same spec object."""
+        meta, spec = old.metadata, old.spec
+        is_plain = (
+            (owner := meta.controller) is not None
+            and owner.kind in _INTERCHANGEABLE_KINDS
+            and not is_adopted(old)
+            and self.template(old) is not None
+        )
+        if not is_plain:
+            return renamed_pod(self.replacement(old), name)
+        key = meta.replica_key, id(spec.containers), VPA_UPDATES in meta.annotations
+        fields, first = _SPEC_WITHOUT_NODE(vars(spec)), self._first_replicas.get(key)
+        if first is None or first[0] != fields:
+            first = self._first_replicas[key] = fields, old, self.replacement(old)
+        new = first[2]
+        changes = {
+            "name": name,
+            "uid": stable_uid("Pod", meta.namespace, name),
+            "labels": new.metadata.labels,
+            "creation_timestamp": self._snapshot.now,
+            "deletion_timestamp": None,
+        }
+        return copy_with(new, metadata=meta.model_copy(update=changes))
 
     def _from_current_template(self, old: Pod, template: PodTemplateSpec) -> Pod:
         labels = old.metadata.labels | template.metadata.labels

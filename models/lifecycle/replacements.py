@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.pod import Pod
-from .owners import renamed_pod, workloads_in
+from .owners import workloads_in
 from .pod_factory import PodFactory
 
 if TYPE_CHECKING:
@@ -56,7 +56,7 @@ def with_replacements(
         if (key := pod.key) in selected:
             pair = earlier.get(key)
             if pair is None or pair[0] is not pod or pair[1].key in used_keys:
-                pair = pod, renamed_pod(factory.replacement(pod), _unused_name(pod, used_keys))
+                pair = pod, factory.renamed_replacement(pod, _unused_name(pod, used_keys))
             _, new = created[key] = pair
             used_keys.add(new.key)
             factory.store(factory.with_claims(new, old=pod))

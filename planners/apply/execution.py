@@ -10,21 +10,26 @@ A `MoveCluster` is the indexed cluster with a pending *replacement* for each pod
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, TypeVar
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.lifecycle.operator_budgets import budget_opening_controller
-from ...models.lifecycle.owners import Owners
+from ...models.lifecycle.owners import Owners, workloads_in
+from ...models.memory import collection_paused
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
+from ...solver.deadline import NEVER, Deadline, OutOfTime
 from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
 from ..disruption.moves.replay import changes_of, replay_changes
 from ..node_conditions import hazards_without_steering
+from ..spare_core import is_worth_forking, prefetching
+from ..timetable import at_least_quick
 from .dependencies import blocked_bindings, related_workloads
 from .free_moves import tolerates_cordons, unsteered_workloads
 from .move_reading import moves_of
@@ -40,19 +45,45 @@ if TYPE_CHECKING:
     from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
+    from ...solver.options import SolveOptions
+    from ..timetable import PlannerTimetable
 
 MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 
 
+_NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
+# The share of the time for output in which the caller adds conditions and prints the answer.
+_PRINTING_SHARE: Final = 0.4
+
+
 def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
     """Return the answer with its `execution`, if it has anything to apply."""
-    execution = _build_execution(answer, snapshot)
-    answer = answer.model_copy(update={"execution": execution})
-    refusal = _refusal_of(answer)
-    if execution is None or refusal is None:
+    return with_refusal(answer.model_copy(update={"execution": _build_execution(answer, snapshot)}))
+
+
+def with_refusal(answer: MoveAnswer) -> MoveAnswer:
+    """Return an answer whose `execution` says why `apply-plan` would refuse it, if it would."""
+    if answer.execution is None or (refusal := _refusal_of(answer)) is None:
         return answer
-    refused = execution.model_copy(update={"command": "", "refusal": refusal})
+    refused = answer.execution.model_copy(update={"command": "", "refusal": refusal})
     return answer.model_copy(update={"execution": refused})
+
+
+def execution_in_time(
+    answer: Rebalance | Consolidation,
+    snapshot: Snapshot,
+    planned: MoveCluster,
+    options: SolveOptions,
+    timetable: PlannerTimetable,
+) -> Execution | None:
+    """Return an answer's execution within the time limit, given the index with which it was `planned`.
+
+    If kube-scheduler cannot be simulated in time, the pods are steered, by gates.
+    """
+    deadline = timetable.end.reserving(_PRINTING_SHARE * timetable.output_seconds)
+    forked = is_worth_forking(options, len(answer.optimal.moves))
+    with collection_paused():
+        return _build_execution(answer, snapshot, planned, deadline, forked=forked)
 
 
 def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
@@ -64,36 +95,75 @@ def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
     return None
 
 
-def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapshot) -> Execution | None:
+def _is_as_scheduled(planned: MoveCluster, snapshot: Snapshot) -> bool:
+    """Whether a planner's index has the running pods and the replacements that kube-scheduler would see."""
+    if planned.has_safe_targets or planned.recreated is None:
+        return False
+    indexed = planned.recreated.snapshot
+    pods = set(map(id, indexed.pods))
+    return (
+        indexed.nodes[: len(snapshot.nodes)] == snapshot.nodes
+        and workloads_in(indexed) == workloads_in(snapshot)
+        and all(
+            id(pod) in pods
+            for pod in snapshot.pods
+            if pod.spec.node_name or pod.key in planned.cluster.pod_index
+        )
+    )
+
+
+def _build_execution(
+    answer: Drain | Rebalance | Consolidation,
+    snapshot: Snapshot,
+    planned: MoveCluster | None = None,
+    deadline: Deadline = NEVER,
+    *,
+    forked: bool = False,
+) -> Execution | None:
     """Collect what a script needs to apply an answer; return None if the answer changes nothing."""
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     emptied = emptied_nodes(answer)
     if not steps and not emptied:
         return None
     existing = {node.name for node in snapshot.nodes}
-    if isinstance(answer, Consolidation):
-        snapshot = with_purchases(snapshot, answer)
-    move_cluster = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain))
+    if planned is not None and _is_as_scheduled(planned, snapshot):
+        move_cluster = planned
+    else:
+        if isinstance(answer, Consolidation):
+            snapshot = with_purchases(snapshot, answer)
+        move_cluster = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain), like=planned)
     cluster = move_cluster.cluster
     # `emptied` nodes stay cordoned in the end. Those of a rolling drain are `maintained` instead.
     maintained = {step.uncordon for step in steps if step.uncordon}
     drained = {*emptied, *maintained}
     already_cordoned = {n.name for n in snapshot.nodes if n.name in maintained and n.spec.unschedulable}
     cordoned_from_start = {*emptied, *already_cordoned}
-    pods, has_ungated_competitors = _involved_pods(move_cluster, steps)
-    by_name = pods_by_step_name(pods)
-    # Simulate kube-scheduler once, without steering. `mismatch` says how it misses the plan, if it does.
+    changes = changes_of(move_cluster, steps)
     placement_is_goal = isinstance(answer, Rebalance) and answer.goal in ("spread", "pack", "skew")
     exact = bool(maintained) or placement_is_goal  # whether each pod must reach its planned node
-    mismatch = describe_deviation(move_cluster, steps, cordoned_from_start, exact=exact)
-    new_nodes = set(cluster.node_names) - existing
-    nodes = preconditions(cluster.snapshot, steps, drained=drained, new=new_nodes)
-    changes = changes_of(move_cluster, steps)
-    workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
-    # The workloads that provably need no steering, however kube-scheduler chooses. Each maps to some nodes,
-    # one of which always has room for it.
-    unsteered = unsteered_workloads(move_cluster, changes, emptied, workload_by_pod)
-    hazards = hazards_without_steering(move_cluster, {*emptied, *cordoned_from_start})
+
+    def simulate() -> str:
+        """Simulate kube-scheduler once, without steering; return how it misses the plan, if it does."""
+        with suppress(OutOfTime), at_least_quick(deadline).enforced():
+            return describe_deviation(move_cluster, changes, cordoned_from_start, exact=exact)
+        return _NOT_SIMULATED
+
+    with prefetching(simulate, forked=forked) as simulation:
+        pods, has_ungated_competitors = _involved_pods(move_cluster, steps, snapshot)
+        by_name = pods_by_step_name(pods)
+        new_nodes = set(cluster.node_names) - existing
+        nodes = preconditions(cluster.snapshot, steps, drained=drained, new=new_nodes)
+        workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
+        # The workloads that provably need no steering, however kube-scheduler chooses. Each maps to some
+        # nodes, one of which always has room for it.
+        unsteered = unsteered_workloads(move_cluster, changes, emptied, workload_by_pod)
+        hazards = hazards_without_steering(move_cluster, {*emptied, *cordoned_from_start})
+        related = related_workloads(cluster, workload_by_pod)
+        blocked = tuple(blocked_bindings(move_cluster, changes))
+        cordons_suffice = False
+        with suppress(OutOfTime), at_least_quick(deadline).enforced():
+            cordons_suffice = _cordons_suffice(move_cluster, steps, pods, already_cordoned)
+        mismatch = simulation.result()
     for bind in (change for change in changes if isinstance(change, Bind) and change.pod in hazards):
         unsteered.pop(workload_by_pod[bind.pod], None)
         key, node = cluster.pods[move_cluster.original_by_replacement[bind.pod]].key, hazards[bind.pod]
@@ -108,7 +178,7 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
         needs_steering=bool(mismatch),
         reason=f"by itself, kube-scheduler {outcome}",
         command="kubestow apply-plan ANSWER.json -o script",
-        cordons_suffice=_cordons_suffice(move_cluster, steps, pods, already_cordoned),
+        cordons_suffice=cordons_suffice,
         contested=has_ungated_competitors,
         emptied=emptied,
         pods=tuple(pods),
@@ -120,12 +190,14 @@ def _build_execution(answer: Drain | Rebalance | Consolidation, snapshot: Snapsh
         stopped=_pods_stopping_with(move_cluster, drained),
         unsteered=unsteered,
         node_count=cluster.n_nodes,
-        related=related_workloads(cluster, workload_by_pod),
-        blocked=tuple(blocked_bindings(move_cluster, changes)),
+        related=related,
+        blocked=blocked,
     )
 
 
-def _involved_pods(move_cluster: MoveCluster, steps: Sequence[MoveStep]) -> tuple[list[InvolvedPod], bool]:
+def _involved_pods(
+    move_cluster: MoveCluster, steps: Sequence[MoveStep], snapshot: Snapshot
+) -> tuple[list[InvolvedPod], bool]:
     """Return the pods that the script handles, and whether pending pods without a gate compete with them."""
     cluster = move_cluster.cluster
     keys = filter(None, (step.mark or step.leave or step.bind for step in steps))
@@ -142,7 +214,13 @@ def _involved_pods(move_cluster: MoveCluster, steps: Sequence[MoveStep]) -> tupl
     # whole workload, so the other pending pods of that workload are involved too.
     gated_workloads = {workload_of(pod) for pod in in_steps if can_recreate_with_gate(pod)}
     gated_pending = [pod for pod in pending if workload_of(pod) in gated_workloads]
-    has_ungated_competitors = len(gated_pending) < len(pending)
+    # A planner's index omits the pending pods that it does not place.
+    n_queued = sum(
+        not (pod.spec.node_name or pod.is_terminal or pod.is_terminating or pod.spec.scheduling_gates)
+        and pod.spec.scheduler_name in cluster.profiles
+        for pod in snapshot.pods
+    )
+    has_ungated_competitors = len(gated_pending) < n_queued
     return list(dict.fromkeys((*in_steps, *gated_pending))), has_ungated_competitors
 
 

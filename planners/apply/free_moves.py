@@ -162,7 +162,7 @@ def _harmless_workloads(
 def _is_independent(move_cluster: MoveCluster, i: int, constrained: Container[int]) -> bool:
     """Whether pod i interacts with the other moved pods only by competing for capacity.
 
-    `constrained` has the count classes that the affinity, anti-affinity or hard spread of a moved pod selects.
+    `constrained` has the count classes that the affinity, anti-affinity or spread of a moved pod selects.
     """
     cluster = move_cluster.cluster
     info = cluster.pods[i]

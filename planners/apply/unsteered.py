@@ -18,6 +18,7 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Cordon, Leave, Mark, Uncordon
 from ...framework.state.state import State
+from ...models.checkpoints import checkpoint
 from ...models.eviction_limits import EvictionLimits
 from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of
@@ -27,21 +28,25 @@ from ...solver.plans.apply import apply_moves
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.replay import moves_of
 from ..diagnosis.why.reasons.base import listed
-from ..disruption.moves.replay import changes_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
     from ...framework.planning.moves.moving import MoveCluster
-    from ...models.moves import MoveStep
+    from ...framework.state.moves import Change, Deallocate
     from ...models.progress import ProgressListener
     from ...solver.plans.outcome import SolvedRound
 
 _MIN_CASCADE_SECONDS: Final = 1.0
+_CYCLE_WORK: Final = 16  # the units that one scheduling cycle reports to `checkpoint`
 
 
 def describe_deviation(
-    move_cluster: MoveCluster, steps: Sequence[MoveStep], cordoned: Collection[str], *, exact: bool
+    move_cluster: MoveCluster,
+    changes: Sequence[Change | Deallocate],
+    cordoned: Collection[str],
+    *,
+    exact: bool,
 ) -> str:
     """Describe the first difference from the plan if the pods are only evicted; empty if there is none.
 
@@ -61,7 +66,7 @@ def describe_deviation(
     """
     cluster = move_cluster.cluster
     owners = Owners(cluster.snapshot)
-    changes, state = changes_of(move_cluster, steps), State.initial(cluster)
+    state = State.initial(cluster)
     schedulable = np.array([name not in cordoned for name in cluster.node_names], dtype=np.bool_)
     # The pods to schedule, as an ordered set: at first those that are pending already.
     queue = {
@@ -72,6 +77,7 @@ def describe_deviation(
 
     def schedule(pods: Iterable[int]) -> None:
         for pod in sorted(pods, key=lambda i: -cluster.pods[i].priority):
+            checkpoint(_CYCLE_WORK)
             cycle = find_node(framework_for(cluster, pod), state, pod, schedulable)
             if cycle.outcome == "bound":
                 state.withdraw_nomination(pod)

@@ -113,7 +113,9 @@ class BuyingState(PlannerState):
         return self._affordable[key]
 
     def pairs_in_master(self) -> float:
-        """Return the size of the master problem; infinite if it would need too many candidate nodes."""
+        """Return the size of the master problem; infinite if it would have too many nodes."""
+        if self.master_size((0,) * len(self.limits.minimum)) > _MAX_PAIRS:
+            return inf  # the existing nodes are too many already, and `max_useful_nodes` is slow
         max_nodes = self.max_useful_nodes()
         return (
             inf if max_nodes is None or sum(max_nodes) > _MAX_CANDIDATE_NODES else self.master_size(max_nodes)

@@ -43,8 +43,7 @@ def _challenge(state: BuyingState) -> None:
     seconds = min(_SHARE * state.options.time_limit, _MAX_SECONDS, state.deadline.remaining / 2)
     if closing <= {Source.COUNTING, Source.PURCHASE_MASTER} or state.trial_seconds > seconds:
         return
-    max_nodes = state.max_useful_nodes()
-    if max_nodes is None or state.pairs_in_master() > _MAX_PAIRS:
+    if state.pairs_in_master() > _MAX_PAIRS or (max_nodes := state.max_useful_nodes()) is None:
         return
     with state.turn_of("second opinion"):
         result, counts = state.master(max_nodes).search(Deadline.after(seconds))

@@ -56,12 +56,13 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
 
 
 def move_cluster_for_steps(
-    snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False
+    snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False, like: MoveCluster | None = None
 ) -> MoveCluster:
     """Index a cluster with a replacement for each pod that the steps evict.
 
     A *replacement* is the pending pod that a controller creates for an evicted one. Nodes that the steps
-    uncordon are indexed as uncordoned, because the replay tracks cordons itself.
+    uncordon are indexed as uncordoned, because the replay tracks cordons itself. `like` is the planner's
+    index, which saves time.
     """
     evicted, uncordoned_later = {step.leave for step in steps}, {step.uncordon for step in steps}
     cordoned = [
@@ -73,7 +74,9 @@ def move_cluster_for_steps(
     # The answer does not record its options, so let any pod move that the steps evict.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     # This limit forbids preemption. The evictions in the steps are moves, which do not count toward it.
-    cluster = build_cluster(replace(snapshot, limits=EvictionLimits(evictions=0)))
+    cluster = build_cluster(
+        replace(snapshot, limits=EvictionLimits(evictions=0)), like=like.cluster if like else None
+    )
     return move_cluster_from(
         cluster,
         options,
@@ -81,4 +84,5 @@ def move_cluster_for_steps(
         drain=drain,
         rolling=any(uncordoned_later),
         safe_targets=False,
+        like=like,
     )

@@ -7,6 +7,7 @@ movable pod is added to the index in advance, as a pending pod.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from operator import is_not
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -45,6 +46,8 @@ class MoveCluster:
         Map each running pod to its replacement, and each replacement to its running pod.
     recreated : WithReplacements or None
         The replacements as their controllers create them, for a similar cluster to reuse.
+    has_safe_targets : bool
+        Whether some replacement avoids nodes that kube-scheduler would accept (`safe_targets`).
     """
 
     cluster: Cluster
@@ -53,6 +56,7 @@ class MoveCluster:
     original_by_replacement: Mapping[int, int]
     rules: MoveRules
     recreated: WithReplacements | None = None
+    has_safe_targets: bool = False
 
     @classmethod
     def of(cls, rules: MoveRules, movable_pods: Movable | None = None) -> MoveCluster:
@@ -115,6 +119,7 @@ def move_cluster_from(
     with_new = with_replacements(before.snapshot, keys, like.recreated if like else None)
     # The pods of the input keep their numbers: the replacements come after them.
     snapshot = with_safe_targets(before, with_new, drain=drain) if safe_targets else with_new.snapshot
+    has_safe_targets = any(map(is_not, snapshot.pods, with_new.snapshot.pods))
     snapshot = with_movable_groups(snapshot)
     if drain:
         # Some operators relax their PDB during a drain. A database's operator does so only once another
@@ -137,4 +142,4 @@ def move_cluster_from(
     rules = MoveRules(
         cluster, replacement, evicted_only_whole, spread, quotas, restart_groups, live_migrating
     )
-    return replace(MoveCluster.of(rules, movable_pods), recreated=with_new)
+    return replace(MoveCluster.of(rules, movable_pods), recreated=with_new, has_safe_targets=has_safe_targets)

@@ -99,9 +99,15 @@ class ReadyReplicas:
 
     def refuses(self, state: State, pod: int) -> bool:
         """Whether a pod is the last ready replica of a protected workload."""
-        return self.covers(pod) and not any(
-            i != pod and state.node_of[i] >= 0 and not state.terminating[i]
-            for i in self._members[self._workload[pod]]
+        return self.covers(pod) and self.is_last(state, pod)
+
+    def is_last(self, state: State, pod: int) -> bool:
+        """Whether a pod is the last ready replica of a workload that has several in the input."""
+        workload = self._workload.get(pod)
+        if workload is None or len(self._ready[workload]) == 1:
+            return False
+        return not any(
+            i != pod and state.node_of[i] >= 0 and not state.terminating[i] for i in self._members[workload]
         )
 
     def outages(self, changes: Iterable[object]) -> frozenset[str]:

@@ -13,44 +13,43 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ....framework.state.moves import bound_nodes
-from ....models import tiers
 from ....models.inputs.changes import RemoveNode
 from ....models.inputs.purchases import PRICE_SCALE
 from ....models.lifecycle.daemons import is_daemon
+from ....models.memory import collection_paused
 from ....models.moves import MoveOptions
 from ....models.progress import ignore_progress
-from ....models.results.consolidation import Consolidation, ConsolidationPlan, ReturnedNode
+from ....models.results.consolidation import Consolidation, ConsolidationPlan
 from ....models.results.rebalance import KeptNode, Protected
-from ....solver.deadline import Deadline, monotonic
+from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
+from ...apply.execution import execution_in_time
 from ...assumptions import purchase_assumptions, template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
 from ...disruption.moves.assumptions import move_assumptions, scale_down_assumptions
-from ...disruption.rebalance.decoding import outcome_of
-from ...disruption.rebalance.document import replay_to_document
+from ...disruption.rebalance.decoding import end_of
 from ...disruption.rebalance.kept_nodes import kept_nodes, protected_list, unmovable_pods, waiting_causes
 from ...disruption.rebalance.operator_conditions import operator_conditions
-from ...disruption.rebalance.value import freed_nodes
 from ...node_conditions import move_conditions
+from ...timetable import PlannerTimetable
 from ..premises import consolidation_premises
 from ..provision.owned import owned_nodes, remaining_offers
 from ..provision.trial import ProvisioningProblem
-from ..purchase_tiers import bought_nodes, purchase_tiers
+from .document import plan_document
 from .final_pass import polished
 from .round import ConsolidationRequest, PurchaseRound
 from .search import search
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
     from ....models.results.provision import PurchaseTier
     from ....models.snapshot import Snapshot
-    from ....solver.plans.bound import Bound
     from ..provision.trial import ApplyChanges
+    from .baseline import Baseline
     from .state import ConsolidationState, PurchasePlan
 
 
@@ -65,6 +64,7 @@ def consolidate(
     begin: Callable[[str], None] = lambda description: None,
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
+    applied_to: Snapshot | None = None,
 ) -> Consolidation:
     """Find the nodes to add and remove so that all running and pending pods fit at the lowest price.
 
@@ -77,11 +77,14 @@ def consolidate(
     group_label : str
         The label whose value is the name of a node's group; empty for the labels of the templates.
     options : SolveOptions, optional
-        `time_limit` covers everything except the replay. A pod is evicted only in order to move it.
+        `time_limit` covers all steps. Indexing and the replay always finish; a note names any omitted step.
+        A pod is evicted only in order to move it.
     begin : callable
         Called with a description of each step as it begins.
     waited : float
         Seconds spent loading the input.
+    applied_to : Snapshot, optional
+        The cluster as kube-scheduler sees it. If it is given, the answer has the details for `apply-plan`.
 
     Raises
     ------
@@ -90,10 +93,7 @@ def consolidate(
     ReplayFailure
         If a plan fails its replay (a bug).
     """
-    start = monotonic()
     options = options or SolveOptions()
-    request = build_request(snapshot, catalogue, change, moves or MoveOptions(), group_label, options, watch)
-    search_state, baseline = search(request, Deadline(start + options.time_limit), begin, watch)
 
     # An operator may open a PodDisruptionBudget that allows no eviction now. `conditions` names such PDBs if
     # the result depends on them, which `operator_conditions` finds out by solving again without them.
@@ -105,7 +105,13 @@ def consolidate(
         return variant_result.optimal.tiers
 
     def document() -> Consolidation:
-        return _document(snapshot, catalogue, search_state, baseline, solve_variant, watch, start, waited)
+        with collection_paused():
+            answer = _document(snapshot, catalogue, search_state, baseline, solve_variant, timetable, watch)
+        return timed(answer)
+
+    def timed(answer: Consolidation) -> Consolidation:
+        seconds = round(waited + timetable.elapsed, 3)
+        return answer.model_copy(update={"seconds": seconds, "notes": timetable.notes()})
 
     def try_proposal(proposal: Proposal) -> Consolidation | None:
         before = search_state.best
@@ -117,36 +123,43 @@ def consolidate(
                 )
         return None if search_state.best is before else document()
 
-    answer, move_round = document(), search_state.best.purchase_round.move_round
-    premises, n_movable = (
-        consolidation_premises(request, move_round),
-        len(move_round.mobility.replacement_by_pod),
-    )
-    return with_certificates(answer, snapshot, premises, n_movable, options.time_limit, try_proposal)
+    with PlannerTimetable(options.time_limit) as timetable:
+        moves = moves or MoveOptions()
+        request = build_request(snapshot, catalogue, change, moves, group_label, options, watch)
+        search_state, baseline = search(request, timetable, begin, watch)
+        answer, move_round = document(), search_state.best.purchase_round.move_round
+        premises = consolidation_premises(request, move_round)
+        n_movable = len(move_round.mobility.replacement_by_pod)
+        answer = with_certificates(answer, snapshot, premises, n_movable, options.time_limit, try_proposal)
+        if applied_to is not None:
+            planned = search_state.best.purchase_round.move_round.move_cluster
+            execution = execution_in_time(answer, applied_to, planned, options, timetable)
+            answer = answer.model_copy(update={"execution": execution})
+        return timed(answer)
 
 
 def _document(
     snapshot: Snapshot,
     catalogue: Catalogue,
     search_state: ConsolidationState,
-    baseline: PurchasePlan,
+    baseline: Baseline,
     solve_variant: Callable[[Snapshot, SolveOptions], tuple[PurchaseTier, ...]],
+    timetable: PlannerTimetable,
     watch: ProgressListener,
-    start: float,
-    waited: float,
 ) -> Consolidation:
-    """Run the final pass on the best plan, replay it and the baseline, and describe both."""
+    """Run the final pass on the best plan, and describe it and the baseline."""
     request, options = search_state.request, search_state.provisioning.options
-    best = polished(search_state)
+    best = polished(search_state, timetable)
+    search_state.best = best  # it may have another purchase
     purchase_round = best.purchase_round
     move_round = purchase_round.move_round
-    plan = _plan_document(request, best, search_state.bounds(), watch)
+    plan = plan_document(request, best, search_state.bounds(), watch)
     placed = {binding.pod for binding in plan.bindings}
     cluster = move_round.cluster
     input_pods = {pod.key for pod in snapshot.pods}  # without the DaemonSet pods of new nodes
     # Pods that never enter the queue: they have scheduling gates, or no profile has their schedulerName.
     unqueued = input_pods.intersection(cluster.pods[i].key for i in (*cluster.gated, *cluster.untried))
-    _, end = outcome_of(purchase_round.problem, best.outcome.moves)
+    end = end_of(purchase_round.problem, best.outcome)
     unmovable = unmovable_pods(move_round, request.moves)
     protected = tuple(_protected(request, purchase_round, plan))
     # New nodes and nodes without a price need no diagnosis either.
@@ -157,7 +170,12 @@ def _document(
     )
 
     conditions, interrupted = operator_conditions(
-        snapshot, move_round, plan.tiers, None if search_state.interrupted else solve_variant, options, start
+        snapshot,
+        move_round,
+        plan.tiers,
+        None if search_state.interrupted else solve_variant,
+        options,
+        timetable,
     )
     return Consolidation(
         conditions=(*conditions, *template_conditions(snapshot), *of_nodes),
@@ -166,7 +184,7 @@ def _document(
         price_now=request.current_price / PRICE_SCALE,
         priced=len(request.owned),
         optimal=plan,
-        heuristic=_plan_document(request, baseline, bounds=None, listener=watch),
+        heuristic=baseline.document,
         waiting=tuple(sorted(pod for pod in {*request.provisioning.pending, *unqueued} if pod not in placed)),
         unmovable=unmovable,
         protected=protected,
@@ -181,7 +199,7 @@ def _document(
         ),
         methods=search_state.statistics(),
         interrupted=search_state.interrupted or interrupted,
-        seconds=round(waited + monotonic() - start, 3),
+        seconds=0,
     )
 
 
@@ -204,44 +222,6 @@ def build_request(
     )
     group_minimums = {group.name: group.minimum for group in catalogue.limits}
     return ConsolidationRequest(provisioning, owned, group_minimums, moves)
-
-
-def _plan_document(
-    request: ConsolidationRequest,
-    plan: PurchasePlan,
-    bounds: Mapping[str, Bound] | None,
-    listener: ProgressListener,
-) -> ConsolidationPlan:
-    """Replay a plan and build its document. `bounds` is by tier name, and None for the baseline."""
-    purchase_round, offers = plan.purchase_round, request.provisioning.catalogue.offers
-    cluster = purchase_round.move_round.cluster
-    # Only the moves and steps of this document are used, so it needs no tiers.
-    reported = replay_to_document(purchase_round.move_round, plan.outcome, tiers=(), listener=listener)
-    _, end = outcome_of(purchase_round.problem, plan.outcome.moves)
-    is_removed = freed_nodes(cluster, purchase_round.move_round.mobility, end)
-    new_pods: dict[str, list[str]] = {}
-    for i, n in sorted(bound_nodes(plan.outcome.moves).items()):
-        new_pods.setdefault(cluster.node_names[n], []).append(cluster.pods[i].key)
-    return ConsolidationPlan(
-        bought=bought_nodes(offers, purchase_round.expanded.nodes, new_pods),
-        returned=tuple(
-            ReturnedNode(
-                node=name,
-                group=offers[request.owned[name]].group,
-                zone=offers[request.owned[name]].zone,
-                price=request.price_of(name) / PRICE_SCALE,
-            )
-            for n, name in enumerate(cluster.node_names)
-            if is_removed[n]
-        ),
-        price=next(tier.value for tier in plan.tiers if tier.name == tiers.PRICE) / PRICE_SCALE,
-        tiers=tuple(purchase_tiers(plan.tiers, bounds)),
-        moves=reported.moves,
-        bindings=reported.bindings,
-        steps=reported.steps,
-        batches=reported.batches,
-        exposure=reported.exposure,
-    )
 
 
 def _protected(

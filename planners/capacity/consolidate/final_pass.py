@@ -8,46 +8,47 @@ from typing import TYPE_CHECKING
 from ....framework.planning.measures.replicas import exposure_of
 from ....solver.deadline import Deadline
 from ....solver.timetable import preference_seconds
-from ...disruption.rebalance.decoding import in_batches, outcome_of, passes_replay
-from ...disruption.rebalance.soft_constraints import with_soft_constraints
+from ...disruption.rebalance.decoding import end_of, passes_replay
+from ...disruption.rebalance.final_passes import reordered, with_preferences
 from ..zones import renamed_nodes, with_fewest_exposed
 from .round import PurchaseRound
 from .state import PurchasePlan
 
 if TYPE_CHECKING:
     from ....models.plan import Exposure
+    from ...timetable import PlannerTimetable
     from ..provision.trial import Counts
     from .state import ConsolidationState
 
 
-def polished(state: ConsolidationState) -> PurchasePlan:
-    """Return the best plan with its preferences applied and its moves in batches."""
+def polished(state: ConsolidationState, timetable: PlannerTimetable) -> PurchasePlan:
+    """Return the best plan with its preferences applied and its moves in batches, if there is time."""
     seconds = 0.0 if state.interrupted else preference_seconds(state.provisioning.options.time_limit)
-    best = _with_preferences(state.best, seconds)
+    best = _with_preferences(state.best, seconds, timetable)
     if seconds:
         deadline = Deadline.after(seconds - state.trial_seconds)
         with state.until(deadline):  # the search's own deadline may have passed
             best = with_fewest_exposed(
-                best, state.limits, _describe, partial(_in_zones, state, seconds), deadline
+                best, state.limits, _describe, partial(_in_zones, state, seconds, timetable), deadline
             )
     return PurchasePlan(
-        best.purchase_round, in_batches(best.purchase_round.problem, best.outcome), best.value
+        best.purchase_round, reordered(best.purchase_round.problem, best.outcome, timetable), best.value
     )
 
 
-def _with_preferences(plan: PurchasePlan, seconds: float) -> PurchasePlan:
-    outcome = with_soft_constraints(plan.purchase_round.problem, plan.outcome, "none", seconds)
+def _with_preferences(plan: PurchasePlan, seconds: float, timetable: PlannerTimetable) -> PurchasePlan:
+    outcome = with_preferences(plan.purchase_round.problem, plan.outcome, "none", seconds, timetable)
     return plan if outcome is plan.outcome else PurchasePlan.of(plan.purchase_round, outcome.moves)
 
 
 def _describe(plan: PurchasePlan) -> tuple[Counts, Exposure]:
     problem = plan.purchase_round.problem
-    _, end = outcome_of(problem, plan.outcome.moves)
+    end = end_of(problem, plan.outcome)
     return plan.purchase_round.counts, exposure_of(problem.cluster, end, plan.outcome.placed, problem.state)
 
 
 def _in_zones(
-    state: ConsolidationState, seconds: float, plan: PurchasePlan, counts: Counts
+    state: ConsolidationState, seconds: float, timetable: PlannerTimetable, plan: PurchasePlan, counts: Counts
 ) -> PurchasePlan | None:
     """Return a plan's moves on an equivalent purchase, if they are valid and as good there."""
     old, new = plan.purchase_round, PurchaseRound(state.request, counts, state.listener)
@@ -57,5 +58,7 @@ def _in_zones(
         return None
     other = PurchasePlan.of(new, moves)
     return (
-        _with_preferences(other, seconds) if other.value.within_limits and other.costs <= plan.costs else None
+        _with_preferences(other, seconds, timetable)
+        if other.value.within_limits and other.costs <= plan.costs
+        else None
     )

@@ -9,28 +9,23 @@ Source: kubernetes-sigs/karpenter pkg/controllers/disruption/singlenodeconsolida
 
 from __future__ import annotations
 
-from functools import lru_cache
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ....framework.planning.packing import first_node
 from ....framework.state.moves import bound_nodes
 from ...disruption.rebalance.decoding import outcome_of, passes_replay
 from ...disruption.rebalance.starts import candidates, try_moving
 from ...disruption.rebalance.value import freed_nodes
-from .round import PurchaseRound
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from ....framework.definitions.arrays import Bools
     from ....framework.state.moves import Move
     from ....framework.state.state import State
-    from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
-    from .round import ConsolidationRequest
-
-# Building the round after a purchase is slow, and successive nodes try the same replacements.
-_CACHED_ROUNDS: Final = 8
+    from ..provision.trial import Counts
+    from .round import ConsolidationRequest, PurchaseRound
 
 
 class _PartialPlan(NamedTuple):
@@ -51,33 +46,44 @@ def _plan_after(purchase: PurchaseRound, moves: list[Move]) -> _PartialPlan:
 def one_by_one(
     request: ConsolidationRequest,
     purchase_round: PurchaseRound,
-    listener: ProgressListener,
+    bindings: Sequence[Move],
+    round_after: Callable[[Counts], PurchaseRound],
+    end_of_replacing: Deadline,
     deadline: Deadline,
-) -> tuple[PurchaseRound, list[Move]]:
-    """Visit each node once; return the purchase and its moves. Replacements stop at the deadline."""
+) -> tuple[PurchaseRound, list[Move], bool]:
+    """Visit each node once, after some `bindings`; return the purchase, its moves, and whether it finished.
+
+    Trying a replacement needs another round, which is slow, so that has an earlier deadline.
+    """
     catalogue = request.provisioning.catalogue
     # Buying a node changes the indices of pods and nodes, so they pass from round to round by name.
     first_cluster = purchase_round.move_round.cluster
-    plan = _plan_after(purchase_round, list(purchase_round.greedy_moves))
+    plan = _plan_after(purchase_round, list(bindings))
     receiving_nodes = {first_cluster.node_names[node] for node in bound_nodes(plan.moves).values()}
-    round_after = lru_cache(maxsize=_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, listener))
+    is_finished = True
     cheapest_first = sorted(enumerate(catalogue.offers), key=lambda item: item[1].price)
 
     def alternatives(current: _PartialPlan, name: str) -> Iterator[_PartialPlan]:
         """Yield the plans in which to try emptying a node: the current one, then each with a cheaper node."""
+        nonlocal is_finished
         yield current
         counts = current.purchase.counts
         for k, offer in cheapest_first:
             counts_with_offer = (*counts[:k], counts[k] + 1, *counts[k + 1 :])
-            if offer.price >= request.price_of(name) or deadline.expired:
+            if offer.price >= request.price_of(name):
                 return
             if catalogue.allows(counts_with_offer):
+                if end_of_replacing.expired:
+                    is_finished = False
+                    return
                 larger = round_after(counts_with_offer)
                 yield _plan_after(
                     larger, [larger.renumbered(move, current.purchase) for move in current.moves]
                 )
 
     for node_index, pods in candidates(purchase_round.problem):
+        if deadline.expired:
+            return plan.purchase, plan.moves, False
         name = first_cluster.node_names[node_index]
         if name in receiving_nodes:
             continue  # emptying it would move a pod that this plan has just placed
@@ -91,7 +97,7 @@ def one_by_one(
             after, steps = try_moving(purchase.problem, before, evicted, destinations, first_node)
             # A new node may add a spread domain, or DaemonSet pods, that make an earlier binding invalid.
             if steps is not None and (purchase is plan.purchase or passes_replay(purchase.problem, moves)):
-                plan = _PartialPlan(purchase, moves + steps, after, destinations)
+                plan = _PartialPlan(purchase, [*moves, *steps], after, destinations)
                 receiving_nodes.update(cluster.node_names[node] for node in bound_nodes(steps).values())
                 break
-    return plan.purchase, plan.moves
+    return plan.purchase, plan.moves, is_finished

@@ -16,7 +16,7 @@ from ....models.lifecycle.node_factory import cordoned
 from ....models.lifecycle.pod_removal import without_pods
 from ....solver.deadline import Deadline, uninterrupted
 from ....solver.search.scheduler import Method
-from ...disruption.rebalance.decoding import outcome_of
+from ...disruption.rebalance.decoding import end_of
 from ...disruption.rebalance.value import freed_nodes
 from ..provision.search import search
 
@@ -104,7 +104,7 @@ class Provisioning(Method):
             return frozenset()
         best = self.state.best
         round_ = best.purchase_round.move_round
-        _, end = outcome_of(best.purchase_round.problem, best.outcome.moves)
+        end = end_of(best.purchase_round.problem, best.outcome)
         freed = np.flatnonzero(freed_nodes(round_.cluster, round_.mobility, end))
         removed = frozenset(round_.cluster.node_names[node] for node in freed)
         if removed not in self._tried:

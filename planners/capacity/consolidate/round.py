@@ -7,7 +7,7 @@ offer, which gives it a price.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -16,6 +16,7 @@ import numpy as np
 from ....encoders.build import build_problem
 from ....framework.dra.index import claim_keys
 from ....framework.state.moves import Bind, Deallocate
+from ....models.memory import bulk_allocation
 from ....solver.plans.greedy_baseline import greedy_outcome
 from ...disruption.rebalance.round import MoveRequest, MoveRound, move_round
 
@@ -23,10 +24,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from ....encoders.problem import Problem
+    from ....framework.planning.moves.moving import MoveCluster
     from ....framework.state.moves import Move
     from ....models.moves import MoveOptions
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
+    from ....solver.deadline import Deadline
+    from ..provision.order import PurchaseLimits
     from ..provision.trial import Counts, ExpandedCluster, ProvisioningProblem
 
 
@@ -49,6 +53,8 @@ class ConsolidationRequest:
     owned: Mapping[str, int]
     min_group_size: Mapping[str, int]
     moves: MoveOptions
+    # That of the first round, once it is built. Later rounds reuse its pods.
+    _first_index: list[MoveCluster] = field(default_factory=list, init=False, repr=False)
 
     def price_of(self, name: str) -> int:
         """Return an existing node's price in millionths; 0 if it has none."""
@@ -58,6 +64,11 @@ class ConsolidationRequest:
     def current_price(self) -> int:
         """The total price of the existing nodes."""
         return sum(map(self.price_of, self.owned))
+
+    def max_hosting_nodes(self, limits: PurchaseLimits, n_pods: int, max_price: int | None = None) -> Counts:
+        """Return the most nodes of each offer that can each host one of some pods, or replace their group."""
+        useful = (max(n_pods, self.min_group_size[offer.group]) for offer in limits.catalogue.offers)
+        return limits.capped(useful, max_price)
 
     def nodes_by_group(self, expanded: ExpandedCluster) -> dict[str, list[str]]:
         """Return the existing and new nodes of each group."""
@@ -84,7 +95,11 @@ class ConsolidationRequest:
             Whether new nodes are paid for even if they end up empty.
         """
         request = MoveRequest(goal="cheapest", options=self.moves, waiting=True)
-        round_ = move_round(snapshot, request, listener)
+        like = self._first_index[0] if self._first_index else None
+        with bulk_allocation():
+            round_ = move_round(snapshot, request, listener, like)
+        if like is None:
+            self._first_index.append(round_.move_cluster)
         offers = self.provisioning.catalogue.offers
         new_prices = {
             name: offer.price for offer, names in zip(offers, expanded.nodes, strict=True) for name in names
@@ -128,17 +143,21 @@ class PurchaseRound:
         self.expanded = request.provisioning.expand_with_fitting_daemons(counts)
         self.move_round = request.round_on(self.expanded.snapshot, self.expanded, listener, prepaid=True)
         self._listener = listener
+        self._greedy_moves: tuple[Move, ...] | None = None if self.move_round.input_cluster.pending else ()
 
     @cached_property
     def problem(self) -> Problem:
         """The round in the form that the encoders and heuristics use."""
-        return build_problem(self.move_round.cluster, self._listener, self.move_round.mobility)
+        with bulk_allocation():
+            return build_problem(self.move_round.cluster, self._listener, self.move_round.mobility)
 
-    @cached_property
-    def greedy_moves(self) -> tuple[Move, ...]:
-        """The bindings that kube-scheduler makes for the pending pods."""
-        outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=self._listener)
-        return tuple(outcome.moves) if outcome.admissible else ()
+    def greedy_moves(self, deadline: Deadline) -> tuple[Move, ...]:
+        """Return the bindings that kube-scheduler makes for the pending pods, or raise `OutOfTime`."""
+        if self._greedy_moves is None:
+            listener = deadline.enforcing(self._listener)
+            outcome, _ = greedy_outcome(self.move_round.input_cluster, listener=listener)
+            self._greedy_moves = tuple(outcome.moves) if outcome.admissible else ()
+        return self._greedy_moves
 
     def renumbered(self, move: Move, source: PurchaseRound, renamed: Mapping[str, str] | None = None) -> Move:
         """Return a move of another purchase's round with this one's indices, and some nodes `renamed`."""

@@ -11,26 +11,28 @@ difference.
 
 from __future__ import annotations
 
-import math
-from collections import defaultdict
+from contextlib import ExitStack
 from dataclasses import replace
-from functools import cached_property
+from functools import cached_property, lru_cache, partial
 from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
+from ....models.progress import ignore_progress
 from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
-from ...disruption.rebalance.relaxation import MoveRelaxation
+from ...disruption.rebalance.baseline import UNFINISHED, baseline_deadline
+from ...disruption.rebalance.final_passes import output_seconds, search_seconds
+from ...disruption.rebalance.search import FIRST_PLAN_PER_INDEXING
 from ...packing.aggregate.relaxation import AggregateMethod
+from ...spare_core import is_worth_forking, prefetching
 from ..joint_search import JointModel
-from ..provision.estimate import Estimator
 from ..provision.order import PurchaseLimits
-from ..provision.sample import sample_offers
 from ..second_opinion import schedule_and_challenge
-from .one_by_one import one_by_one
+from .baseline import Baseline, run_baseline
 from .provisioned import Provisioning
+from .relaxation import first_bounds, proposed_purchases, relaxation_of
 from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
 
@@ -38,54 +40,98 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ....models.progress import ProgressListener
+    from ...disruption.rebalance.relaxation import MoveRelaxation
+    from ...timetable import PlannerTimetable
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 
 # Shares of the remaining time.
-_BASELINE_SHARE: Final = 0.1
+_REPLACING_SHARE: Final = 0.1  # for the baseline to try replacing nodes
 _PURCHASE_SHARE: Final = 0.4  # for one of several purchases
 _RELAXATION_SHARE: Final = 0.05
-# Multiples of `trial_seconds`, which is the time that building the round after one purchase takes.
+# Multiples of `trial_seconds`, which is the time that building the first round took.
 _TRIALS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
-_TRIALS_FOR_ANSWER: Final = 4  # reserved for building the result document
+_TRIALS_FOR_ROUND: Final = 0.7  # a further round reuses the replacements of the first
+_TRIALS_FOR_WAITING: Final = 0.3  # the first bounds take this much longer than the first round
+_TRIALS_FOR_SAMPLE: Final = 6  # with less time left, the sample is not built for further bounds
+# From this many pods, the first bounds and the baseline each get a process.
+_MIN_FORKED_PODS: Final = 5_000
+# Successive nodes of the baseline try the same replacements.
+_CACHED_ROUNDS: Final = 8
 
 
 def search(
     request: ConsolidationRequest,
-    deadline: Deadline,
+    timetable: PlannerTimetable,
     begin: Callable[[str], None],
     listener: ProgressListener,
-) -> tuple[ConsolidationState, PurchasePlan]:
-    """Return the final state of the search, and the baseline's plan.
+) -> tuple[ConsolidationState, Baseline]:
+    """Return the final state of the search, whose plan is no worse than the baseline, and that baseline.
 
     `begin` is called with each step's description.
     """
     provisioning = request.provisioning
-    limits = PurchaseLimits(provisioning.catalogue, budget=None)
+    limits, n_pods = PurchaseLimits(provisioning.catalogue, budget=None), len(provisioning.snapshot.pods)
+    forked = is_worth_forking(provisioning.options, n_pods) and n_pods >= _MIN_FORKED_PODS
     begin("one node at a time")
-    # The nodes that the cluster autoscaler would buy for the pending pods.
-    autoscaler_purchase = limits.minimum
-    if provisioning.pending and provisioning.catalogue.offers:
-        estimator = Estimator(provisioning, sample_offers(provisioning), limits)
-        autoscaler_purchase, _ = estimator.choose_purchase("price")
+    with ExitStack() as processes:
+        bounds = processes.enter_context(prefetching(partial(first_bounds, request, limits), forked=forked))
+        state = _first_state(request, limits, timetable, begin, listener)
+        unchanged = state.best.purchase_round
+        cached = lru_cache(_CACHED_ROUNDS)(lambda counts: PurchaseRound(request, counts, ignore_progress))
 
-    # The fallback plan buys only what the groups' minimum sizes require, and moves nothing.
-    start = monotonic()
+        def round_after(counts: Counts) -> PurchaseRound:
+            return unchanged if counts == unchanged.counts else cached(counts)
+
+        end_of_replacing = state.deadline.fraction(_REPLACING_SHARE).reserving(state.trial_seconds)
+        deadlines = end_of_replacing, baseline_deadline(state.deadline, forked=forked)
+        compute = partial(
+            run_baseline, request, limits, round_after, *deadlines, ignore_progress if forked else listener
+        )
+        prefetch = processes.enter_context(prefetching(compute, forked=forked))
+        purchases: list[Counts] = []
+
+        def take_baseline() -> None:
+            baseline = prefetch.result()
+            if baseline.costs < state.best.costs:
+                state.keep_if_best(PurchasePlan.of(round_after(baseline.counts), baseline.moves))
+            cached.cache_clear()
+            purchases.extend(dict.fromkeys((baseline.autoscaler_purchase, baseline.counts)))
+            state.update_deadline = lambda: None
+
+        if forked:
+            state.first_bounds = bounds
+            state.update_deadline = lambda: take_baseline() if prefetch.is_ready else None
+        else:
+            take_baseline()
+        schedule_and_challenge(state, methods(state, purchases))
+        if state.first_bounds is not None and not state.interrupted:
+            _take_first_bounds(state)
+        take_baseline()
+    if not prefetch.result().is_finished:
+        timetable.omit(UNFINISHED)
+    return state, prefetch.result()
+
+
+def _first_state(
+    request: ConsolidationRequest,
+    limits: PurchaseLimits,
+    timetable: PlannerTimetable,
+    begin: Callable[[str], None],
+    listener: ProgressListener,
+) -> ConsolidationState:
+    """Return the state whose plan buys only what the groups' minimum sizes require, and moves nothing."""
+    provisioning, start = request.provisioning, timetable.elapsed
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
-    trial_seconds = monotonic() - start
-    deadline = deadline.reserving(min(_TRIALS_FOR_ANSWER * trial_seconds, deadline.remaining / 4))
-
-    # The baseline starts from the autoscaler's purchase.
-    if autoscaler_purchase == limits.minimum:
-        autoscaler_round = unchanged.purchase_round
-    else:
-        autoscaler_round = PurchaseRound(request, autoscaler_purchase, listener)
-    baseline_deadline = deadline.fraction(_BASELINE_SHARE).reserving(trial_seconds)
-    baseline = PurchasePlan.of(*one_by_one(request, autoscaler_round, listener, baseline_deadline))
-
-    state = ConsolidationState(
+    timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
+    timetable.expect(
+        first_plan_seconds=FIRST_PLAN_PER_INDEXING * trial_seconds,
+        output_seconds=output_seconds(unchanged.purchase_round.move_round, trial_seconds),
+    )
+    seconds = search_seconds(timetable) - timetable.elapsed
+    return ConsolidationState(
         unchanged.purchase_round.problem,
-        replace(provisioning.options, time_limit=max(deadline.remaining, 1e-6), tiers=None),
+        replace(provisioning.options, time_limit=max(seconds, 1e-6), tiers=None),
         params=DEFAULT,
         progress=None,
         start=monotonic(),
@@ -94,13 +140,10 @@ def search(
         trial_seconds=trial_seconds,
         announce_step=begin,
         request=request,
-        best=min(unchanged, baseline, key=lambda plan: plan.costs),
+        best=unchanged,
         listener=listener,
-        plan_by_purchase={plan.purchase_round.counts: plan for plan in (unchanged, baseline)},
+        plan_by_purchase={limits.minimum: unchanged},
     )
-    purchases = list(dict.fromkeys([autoscaler_purchase, baseline.purchase_round.counts]))
-    schedule_and_challenge(state, methods(state, purchases))
-    return state, baseline
 
 
 def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
@@ -113,44 +156,38 @@ def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
 
 
 class AggregateBounds(AggregateMethod):
-    """The aggregate relaxation. Its first turn adds its purchase, rounded down and up, to `purchases`."""
+    """The aggregate relaxation. Its first turn adds its purchase, rounded down and up, to `purchases`.
+
+    If another process computes the first bounds, that turn only waits for them.
+    """
 
     state: ConsolidationState
 
     def __init__(self, state: ConsolidationState, purchases: list[Counts]) -> None:
         super().__init__(state)
         self._purchases = purchases
+        self._needs_time_for_sample = state.first_bounds is not None
 
     @cached_property
-    def _relaxation(self) -> tuple[MoveRelaxation, list[list[int]]]:
-        """The relaxation, and each offer's nodes in it."""
+    def _relaxation(self) -> MoveRelaxation:
         state = self.state
-        problem, nodes_by_offer = state.problem_with_sample_nodes
-        # The problem has only a few nodes of each offer, so the first may be bought repeatedly. If an offer
-        # has 3 nodes and 10 can be useful, they get 8, 1 and 1 copies.
-        copies = {}
-        for (first, *others), max_nodes in zip(nodes_by_offer, state.max_hosting_nodes(), strict=True):
-            copies[first] = max_nodes - len(others)
-            copies.update(dict.fromkeys(others, 1))
-        return MoveRelaxation(problem, state.names, copies), nodes_by_offer
-
-    def _bound_placements(self) -> None:
-        """Bound the placed pods of each priority: a pod counts only if some node or offer accepts it."""
-        state, provisioning = self.state, self.state.request.provisioning
-        problem, _ = state.problem_with_sample_nodes
-        pods = problem.cluster.pods
-        provisioning.set_placeable_pods(
-            pods[i].key for cls in problem.classes if cls.mask.any() for i in cls.pods
-        )
-        for name in map(tiers.scheduled, provisioning.levels):
-            state.add_bound(name, state.trivial_bound(name), (), Source.FEASIBLE_NODES)
+        return relaxation_of(state.sample, state.names, state.max_hosting_nodes())
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has no bound yet for the current values above it.
 
         The last tier, the number of new nodes, only breaks ties, and is left to the master problem.
         """
-        return self.state.names[tier] != self.state.names[-1] and super().applies(tier)
+        state = self.state
+        if state.first_bounds is not None:  # waiting pays only if there is time to try their purchase
+            trials = _TRIALS_FOR_WAITING + _TRIALS_FOR_ROUND + FIRST_PLAN_PER_INDEXING
+            return state.first_bounds.is_ready or state.deadline.remaining > trials * state.trial_seconds
+        if (
+            self._needs_time_for_sample
+            and state.deadline.remaining < _TRIALS_FOR_SAMPLE * state.trial_seconds
+        ):
+            return False
+        return state.names[tier] != state.names[-1] and super().applies(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has had no turn, or all tiers above are closed."""
@@ -161,40 +198,43 @@ class AggregateBounds(AggregateMethod):
         state = self.state
         state.announce_step("aggregate relaxation bound")
         is_first_turn = not self._bounded
-        if is_first_turn:
-            self._bound_placements()  # first, because tighter bounds can make the relaxation smaller
-        relaxation, _ = self._relaxation
+        if state.first_bounds is not None:
+            self._bounded.add(state.costs[:tier])
+            # There may be time for only one purchase, so the larger one goes first.
+            self._purchases[:0] = reversed(_take_first_bounds(state))
+            return False
+        if is_first_turn:  # first, because tighter bounds can make the relaxation smaller
+            _bound_placements(state, state.sample.placeable_pods)
+        self._needs_time_for_sample = False
+        relaxation = self._relaxation
         seconds = max(_RELAXATION_SHARE * state.deadline.remaining, 1.0)
         if is_first_turn:
-            proposals = self._propose(Deadline.after(seconds))
+            levels = map(tiers.scheduled, state.request.provisioning.levels)
+            placed = [(name, state.bound(name, ())) for name in levels]
+            proposals = proposed_purchases(
+                relaxation, state.sample, state.limits, placed, Deadline.after(seconds)
+            )
             # They are tried after the autoscaler's purchase, which comes first.
             self._purchases[1:1] = [counts for counts in proposals if counts not in self._purchases]
         self._bound_tier(relaxation, tier, Deadline.after(seconds))
         return False
 
-    def _propose(self, deadline: Deadline) -> list[Counts]:
-        """Return the relaxation's purchase for placing all pods, rounded down and rounded up.
 
-        The nodes of a group are spread evenly over its offers of equal price, which are its zones.
-        """
-        state, limits = self.state, self.state.limits
-        relaxation, nodes = self._relaxation
-        levels = map(tiers.scheduled, state.request.provisioning.levels)
-        used = relaxation.suggested_use(deadline, [(name, state.bound(name, ())) for name in levels])
-        if not used:
-            return []
-        equivalent: dict[tuple[str, int], list[int]] = defaultdict(list)
-        for k, offer in enumerate(limits.catalogue.offers):
-            equivalent[offer.group, offer.price].append(k)
-        rounded_down = rounded_up = limits.minimum
-        for offers in equivalent.values():
-            # The fractional number of nodes beyond the minimum purchase, from which both results start.
-            count = sum(sum(used.get(node, 0) for node in nodes[k]) - limits.minimum[k] for k in offers)
-            for _ in range(math.floor(count)):
-                rounded_down = limits.with_one_node(offers, rounded_down)
-            for _ in range(math.ceil(count)):
-                rounded_up = limits.with_one_node(offers, rounded_up)
-        return list(dict.fromkeys((rounded_down, rounded_up)))
+def _bound_placements(state: ConsolidationState, placeable_pods: list[str]) -> None:
+    """Bound the placed pods of each priority: a pod counts only if some node or offer accepts it."""
+    state.provisioning.set_placeable_pods(placeable_pods)
+    for name in map(tiers.scheduled, state.provisioning.levels):
+        state.add_bound(name, state.trivial_bound(name), (), Source.FEASIBLE_NODES)
+
+
+def _take_first_bounds(state: ConsolidationState) -> list[Counts]:
+    """Wait for the first bounds and record them; return their purchases."""
+    assert state.first_bounds is not None
+    first, state.first_bounds = state.first_bounds.result(), None
+    _bound_placements(state, first.placeable_pods)
+    for bound, above in first.price_bounds:
+        state.add_bound(tiers.PRICE, bound, above, Source.AGGREGATE_RELAXATION)
+    return first.purchases
 
 
 class PurchaseMoves(Method):
@@ -225,9 +265,12 @@ class PurchaseMoves(Method):
         """Search the moves after one purchase."""
         state, trial_seconds = self.state, self.state.trial_seconds
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
-        is_round_built = counts in state.plan_by_purchase
-        remaining = state.deadline.remaining - (0 if is_round_built else trial_seconds)
-        if remaining > trial_seconds:
-            seconds = max(_PURCHASE_SHARE * remaining, _TRIALS_PER_PURCHASE * trial_seconds)
-            state.solve_purchase(counts, min(seconds, remaining))
+        first_plan_seconds = FIRST_PLAN_PER_INDEXING * trial_seconds
+        remaining = state.deadline.remaining
+        if counts not in state.plan_by_purchase:
+            remaining -= _TRIALS_FOR_ROUND * trial_seconds
+            if remaining < first_plan_seconds:
+                return True  # the best purchase, whose round is built, may still get a turn
+        seconds = max(_PURCHASE_SHARE * remaining, _TRIALS_PER_PURCHASE * trial_seconds)
+        state.solve_purchase(counts, remaining if remaining - seconds < first_plan_seconds else seconds)
         return True

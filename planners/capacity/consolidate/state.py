@@ -6,38 +6,42 @@ by `nodes`, the number of new nodes.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
-from ....encoders.build import build_problem
 from ....encoders.moves import n_pending
 from ....models import tiers
-from ....solver.deadline import uninterrupted
+from ....solver.deadline import OutOfTime, uninterrupted
 from ....solver.plans.objective import ObjectiveVector, TierValue
+from ....solver.plans.outcome import Outcome
 from ...disruption.rebalance.decoding import outcome_of
 from ...disruption.rebalance.search import MoveSearch
 from ...disruption.rebalance.value import value_of
 from ...packing.priced_model import NEW_NODES_TIER
+from ...timetable import at_least_quick
 from ..joint_search import BuyingState
 from ..provision.count_limits import CountLimits
 from ..provision.daemon_nodes import nodes_for_daemons
 from ..provision.master import PurchaseMaster
+from .relaxation import FirstBounds, Sample, build_sample
 from .round import PurchaseRound
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from ....encoders.problem import Problem
     from ....framework.state.moves import Move
     from ....framework.state.state import State
     from ....models.progress import ProgressListener
-    from ....solver.plans.outcome import Outcome
+    from ...spare_core import Prefetch
     from ..provision.trial import Counts
     from .round import ConsolidationRequest
 
 # A new node has its own DaemonSet pods and literals, so it enlarges the master problem by at least this much.
 _MIN_PAIRS_PER_NEW_NODE: Final = 100
+# The share of a search for moves in which kube-scheduler's bindings are a start worth waiting for.
+_GREEDY_SHARE: Final = 0.2
 
 
 @dataclass(frozen=True)
@@ -82,12 +86,15 @@ class ConsolidationState(BuyingState):
     plan_by_purchase : dict
         Purchase -> its plan. It has the plans with which the search starts, and each later plan that was the
         best when it was found. Any other purchase needs its round built again.
+    first_bounds : Prefetch or None
+        The process that computes the first bounds, until they have been recorded.
     """
 
     request: ConsolidationRequest
     best: PurchasePlan
     listener: ProgressListener
     plan_by_purchase: dict[Counts, PurchasePlan] = field(default_factory=dict)
+    first_bounds: Prefetch[FirstBounds] | None = None
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
@@ -106,15 +113,9 @@ class ConsolidationState(BuyingState):
         return {cluster.pods[i].key: cluster.node_names[n] for i, n in self.best.outcome.placed.items()}
 
     @cached_property
-    def problem_with_sample_nodes(self) -> tuple[Problem, list[list[int]]]:
-        """The problem with at least one optional new node of each offer, and those nodes by offer."""
-        provisioning = self.provisioning
-        counts = tuple(max(count, 1) for count in self.limits.minimum)
-        expanded = provisioning.expand_with_fitting_daemons(counts)
-        # The new nodes are not prepaid: each costs its price only if it is used.
-        round_ = self.request.round_on(expanded.snapshot, expanded, self.listener, prepaid=False)
-        nodes = [[round_.cluster.node_index[name] for name in names] for names in expanded.nodes]
-        return build_problem(round_.cluster, self.listener, round_.mobility), nodes
+    def sample(self) -> Sample:
+        """The problem with an optional new node of each offer."""
+        return build_sample(self.request, self.limits, self.listener)
 
     @cached_property
     def _nodes_for_daemons(self) -> list[int | None]:
@@ -122,7 +123,7 @@ class ConsolidationState(BuyingState):
 
         For example, a pod with affinity to a DaemonSet may need one of its pods in the zone.
         """
-        problem, nodes = self.problem_with_sample_nodes
+        problem, nodes = self.sample
         one_node_per_offer = [offer_nodes[0] for offer_nodes in nodes]
         # The nodes that only fill a group to its minimum run DaemonSet pods too, which spread must balance.
         minimum_nodes = sum(self.request.min_group_size.values())
@@ -135,12 +136,7 @@ class ConsolidationState(BuyingState):
 
     def max_hosting_nodes(self) -> Counts:
         """Return the most nodes of each offer that can each host a pod, or replace their whole group."""
-        request = self.request
-        pods = len(request.provisioning.pending) + len(
-            self.best.purchase_round.move_round.mobility.replacement_by_pod
-        )
-        useful = (max(pods, request.min_group_size[offer.group]) for offer in self.limits.catalogue.offers)
-        return self.limits.capped(useful, self._max_price)
+        return self.request.max_hosting_nodes(self.limits, len(self.problem.cluster.pending), self._max_price)
 
     def max_nodes_within_price(self, price: int | None) -> Counts | None:
         """Return the useful nodes of each offer that `price` can buy; None if there is no bound."""
@@ -148,7 +144,7 @@ class ConsolidationState(BuyingState):
 
     def count_limits(self) -> CountLimits:
         """Return the relaxation of the problem with sample nodes."""
-        problem, nodes = self.problem_with_sample_nodes
+        problem, nodes = self.sample
         mobility = problem.mobility
         assert mobility is not None
         assert mobility.prices is not None
@@ -167,6 +163,13 @@ class ConsolidationState(BuyingState):
         deadline = self.master_deadline
         round_on = partial(self.request.round_on, listener=deadline.enforcing(self.listener), prepaid=False)
         return PurchaseMaster(self.provisioning, max_nodes, None, deadline, round_on)
+
+    def keep_if_best(self, plan: PurchasePlan) -> None:
+        """Keep a replayed plan if it is better than the best."""
+        if plan.costs < self.best.costs:
+            self.record_improvement(improved=True)
+            self.best = self.plan_by_purchase[plan.purchase_round.counts] = plan
+            self.update_incumbent()
 
     def solve_purchase(
         self,
@@ -191,21 +194,23 @@ class ConsolidationState(BuyingState):
                 PurchaseRound(self.request, counts, self.listener) if start is None else start.purchase_round
             )
             seed = (self.options.seed + self._searches) % 2**31
+            problem = round_.problem
+            seconds = min(seconds, at_least_quick(self.deadline).remaining)  # building the round took time
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
-            search = MoveSearch(round_.problem, options, None, self.listener)
-            moves = start.outcome.moves if start is not None and start.outcome.moves else round_.greedy_moves
-            outcome, _ = outcome_of(round_.problem, moves)
+            search = MoveSearch(problem, options, None, self.listener)
+            search.state.indexing_seconds = self.trial_seconds
+            outcome = Outcome() if start is None else start.outcome
+            if not outcome.moves:
+                with suppress(OutOfTime):
+                    deadline = at_least_quick(search.state.deadline.fraction(_GREEDY_SHARE))
+                    outcome, _ = outcome_of(problem, round_.greedy_moves(deadline))
             search.state.offer_final_state(targets or {}, unused)
             search.run([outcome])
         self._searches += 1
         self.interrupted |= search.state.interrupted  # by Ctrl-C
         incumbent = search.state.incumbent
         plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
-        if plan.costs < self.best.costs:
-            self.record_improvement(improved=True)
-            self.best = plan
-            self.plan_by_purchase[counts] = plan
-            self.update_incumbent()
+        self.keep_if_best(plan)
         if all(map(search.state.is_proven, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases

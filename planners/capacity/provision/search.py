@@ -25,6 +25,7 @@ from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
 from ...interruption import Interruption
 from ...packing.priced_model import NEW_NODES_TIER
+from ...spare_core import prefetching
 from ..joint_search import JointModel
 from ..second_opinion import schedule_and_challenge
 from .estimate import EXPANDERS, Estimator
@@ -33,7 +34,6 @@ from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
 from .order import PurchaseLimits
 from .sample import sample_offers
-from .spare_core import prefetching
 from .state import PurchaseState
 from .supply import Supply
 from .unsteered import UnsteeredSearch

@@ -27,7 +27,7 @@ from ....solver.ordering.deferring import apply_with_retries
 from ....solver.plans.objective import TierValue
 from ...comparison.what_if import with_daemons_and_budgets
 from ...packing.priced_model import NEW_NODES_TIER
-from .spare_core import is_worth_forking, prefetching
+from ...spare_core import is_worth_forking, prefetching
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -182,7 +182,10 @@ class ProvisioningProblem:
     @cached_property
     def pending(self) -> dict[str, int]:
         """The pending pods, with their priorities."""
-        cluster = self.cluster_of(self.expanded(()))
+        if all(pod.spec.node_name for pod in self.snapshot.pods):
+            return {}
+        # New nodes add only pods that are bound or that no plan places, so any indexed cluster will do.
+        cluster = self._last or self.cluster_of(self.expanded(()))
         return {cluster.pods[i].key: cluster.pods[i].priority for i in cluster.pending}
 
     @cached_property

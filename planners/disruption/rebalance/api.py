@@ -13,6 +13,7 @@ from itertools import compress
 from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
+from ....models.memory import bulk_allocation, collection_paused
 from ....models.plan import Stats, Tier
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Rebalance
@@ -20,50 +21,35 @@ from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.bound import tiers_of
-from ....solver.plans.greedy_baseline import greedy_outcome
-from ....solver.plans.outcome import Outcome
 from ....solver.timetable import preference_seconds
+from ...apply.execution import execution_in_time
 from ...assumptions import template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
 from ...interruption import Interruption
 from ...node_conditions import move_conditions
+from ...spare_core import is_worth_forking, prefetching
+from ...timetable import PlannerTimetable
 from ..moves.assumptions import move_assumptions, scale_down_assumptions
-from .decoding import in_batches, outcome_of
+from .baseline import BASELINES, UNFINISHED, Baseline, baseline_deadline, run_baseline
+from .decoding import end_of, replayed_end
 from .document import replay_to_document
+from .final_passes import output_seconds, reordered, search_seconds, with_preferences
 from .front import search_frontier
 from .kept_nodes import kept_nodes, protected_list, unmovable_pods, waiting_causes
 from .operator_conditions import operator_conditions
 from .round import MoveRequest, MoveRound, move_round
-from .search import MoveSearch
+from .search import FIRST_PLAN_PER_INDEXING, MoveSearch
 from .skew_causes import skew_causes
-from .soft_constraints import with_soft_constraints
-from .starts import empty_nodes_greedily
-from .value import freed_nodes, value_of
+from .value import freed_nodes
 
 if TYPE_CHECKING:
-    from ....encoders.problem import Problem
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .state import MoveState
 
-# The time that is reserved after the search, as a share of the limit: the least and the most.
-_MIN_RESERVE_SHARE: Final = 0.1
-_MAX_RESERVE_SHARE: Final = 1 / 3
-# The work after the search grows with the round as the setup does, so it is estimated as a multiple of that.
-_RESERVE_PER_SETUP: Final = 3.5
 # The frontier's share of the search time.
 _FRONTIER_SHARE: Final = 0.5
-
-#: The name of each goal's baseline.
-BASELINES: Final = {
-    "admit": "kube-scheduler without moves",
-    "free-nodes": "one node at a time",
-    "cheapest": "one node at a time",
-    "pack": "one node at a time",
-    "spread": "nothing moves",
-    "skew": "nothing moves",
-}
 
 
 def rebalance(
@@ -75,17 +61,20 @@ def rebalance(
     frontier: bool = False,
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
+    with_execution: bool = False,
 ) -> Rebalance:
     """Find the moves of running pods that gain most, and of these the fewest.
 
     Parameters
     ----------
     options : SolveOptions, optional
-        `time_limit` covers everything except the baseline and the replay, which always finish.
+        `time_limit` covers all steps. Indexing and the replay always finish; a note names any omitted step.
     frontier : bool
         Whether to also search the best gain for each smaller number of moves. That takes half of the time.
     waited : float
         Seconds spent loading the input.
+    with_execution : bool
+        Whether to add the details that `apply-plan` needs.
 
     Returns
     -------
@@ -99,58 +88,99 @@ def rebalance(
     ReplayFailure
         If a plan fails its replay (a bug).
     """
-    start = monotonic()
     options = options or SolveOptions()
     if options.prefer == request.goal:  # a tie-breaker that equals the goal breaks no tie
         options = replace(options, prefer="none")
-    round_ = move_round(snapshot, request, watch)
-    problem = build_problem(round_.cluster, watch, round_.mobility)
-    baseline = _baseline(round_, problem, watch)
-    search_limit = _search_seconds(options.time_limit, setup_seconds=monotonic() - start)
-    main_limit = search_limit * (1 - _FRONTIER_SHARE) if frontier else search_limit
-    search = MoveSearch(problem, replace(options, time_limit=main_limit), progress, watch, start)
+    with PlannerTimetable(options.time_limit) as timetable:
+        with bulk_allocation():
+            round_ = move_round(snapshot, request, watch)
+            problem = build_problem(round_.cluster, watch, round_.mobility)
+        indexing_seconds, start = timetable.elapsed, timetable.start
+        timetable.indexing_seconds = indexing_seconds
+        timetable.expect(
+            first_plan_seconds=FIRST_PLAN_PER_INDEXING * indexing_seconds,
+            output_seconds=output_seconds(round_, indexing_seconds),
+        )
+        search_limit = search_seconds(timetable)
+        main_limit = search_limit * (1 - _FRONTIER_SHARE) if frontier else search_limit
+        search = MoveSearch(problem, replace(options, time_limit=main_limit), progress, watch, start)
+        state = search.state
+        state.indexing_seconds = indexing_seconds
+        baseline = _search_beside_baseline(search, round_, options, watch)
+        if not baseline.is_finished:
+            timetable.omit(UNFINISHED)
+        points: tuple[FrontPoint, ...] | None = () if frontier else None
+        if frontier and not state.interrupted:
+            deadline = Deadline(start + search_limit)
+            points = search_frontier(problem, search, [baseline.outcome], options, deadline, watch)
+
+        def finished() -> Rebalance:
+            with collection_paused():
+                answer, interrupted = run_to_the_end(
+                    lambda: _build_answer(snapshot, request, round_, state, baseline, timetable, watch)
+                )
+            interrupted |= state.interrupted
+            # An operator may open a PodDisruptionBudget that it manages, which could allow a better plan. The
+            # answer lists such budgets as its `conditions`; a second search can show that they do not matter.
+            solve_again = None if interrupted else partial(_optimal_tiers, request)
+            conditions, second_search_interrupted = operator_conditions(
+                snapshot, round_, answer.optimal.tiers, solve_again, options, timetable
+            )
+            conditions += template_conditions(snapshot)
+            targets = [(move.pod, move.target) for move in answer.optimal.moves]
+            conditions += move_conditions(snapshot, targets, (*answer.optimal.freed, *answer.already_empty))
+            stats = answer.stats.model_copy(update={"interrupted": interrupted or second_search_interrupted})
+            return timed(
+                answer.model_copy(update={"stats": stats, "conditions": conditions, "front": points})
+            )
+
+        def timed(answer: Rebalance) -> Rebalance:
+            stats = answer.stats.model_copy(update={"wall_seconds": round(waited + monotonic() - start, 3)})
+            return answer.model_copy(update={"stats": stats, "notes": timetable.notes()})
+
+        def try_proposal(proposal: Proposal) -> Rebalance | None:
+            best = state.incumbent.best
+            with state.until(Deadline.after(TRIAL_SECONDS)):
+                state.offer_final_state(proposal.targets, proposal.unused)
+            return None if state.incumbent.best is best else finished()
+
+        answer = finished()
+        if request.goal not in ("pack", "spread"):  # the verifier does not know these tiers
+            premises, limit = round_.premises, options.time_limit
+            answer = with_certificates(answer, snapshot, premises, answer.movable, limit, try_proposal)
+        if with_execution:
+            execution = execution_in_time(answer, snapshot, round_.move_cluster, options, timetable)
+            answer = answer.model_copy(update={"execution": execution})
+        return timed(answer)
+
+
+def _search_beside_baseline(
+    search: MoveSearch, round_: MoveRound, options: SolveOptions, listener: ProgressListener
+) -> Baseline:
+    """Run the baseline and the search, at the same time if the round is large. The best plan is no worse."""
     state = search.state
-    state.offer(baseline)  # however early an interrupt comes, the answer is no worse
-    with Interruption() as interruption:
-        search.run()
-    state.interrupted |= interruption.occurred
-    points: tuple[FrontPoint, ...] | None = () if frontier else None
-    if frontier and not state.interrupted:
-        points = search_frontier(problem, search, [baseline], options, Deadline(start + search_limit), watch)
-    final_pass_seconds = 0.0 if state.interrupted else preference_seconds(options.time_limit)
+    forked = is_worth_forking(options, len(round_.cluster.pending))
+    deadline = baseline_deadline(state.deadline, forked=forked)
+    compute = partial(
+        run_baseline, round_, state.problem, options.prefer, deadline, ignore_progress if forked else listener
+    )
+    with prefetching(compute, forked=forked) as prefetch:
 
-    def finished() -> Rebalance:
-        answer, interrupted = run_to_the_end(
-            lambda: _build_answer(snapshot, request, round_, state, baseline, final_pass_seconds, watch)
-        )
-        interrupted |= state.interrupted
-        # An operator may open a PodDisruptionBudget that it manages, which could allow a better plan. The
-        # answer lists such budgets as its `conditions`; a second search can show that they do not matter.
-        solve_again = None if interrupted else partial(_optimal_tiers, request)
-        conditions, second_search_interrupted = operator_conditions(
-            snapshot, round_, answer.optimal.tiers, solve_again, options, start
-        )
-        conditions += template_conditions(snapshot)
-        targets = [(move.pod, move.target) for move in answer.optimal.moves]
-        conditions += move_conditions(snapshot, targets, (*answer.optimal.freed, *answer.already_empty))
-        stats = answer.stats.model_copy(update={"interrupted": interrupted or second_search_interrupted})
-        return timed(answer.model_copy(update={"stats": stats, "conditions": conditions, "front": points}))
+        def offer_baseline() -> None:
+            baseline = prefetch.result()
+            state.incumbent.offer(baseline.outcome, baseline.value)
+            state.update_deadline = lambda: None
 
-    def timed(answer: Rebalance) -> Rebalance:
-        stats = answer.stats.model_copy(update={"wall_seconds": round(waited + monotonic() - start, 3)})
-        return answer.model_copy(update={"stats": stats})
-
-    def try_proposal(proposal: Proposal) -> Rebalance | None:
-        best = state.incumbent.best
-        with state.until(Deadline.after(TRIAL_SECONDS)):
-            state.offer_final_state(proposal.targets, proposal.unused)
-        return None if state.incumbent.best is best else finished()
-
-    answer = finished()
-    if request.goal in ("pack", "spread"):  # the verifier does not know these tiers
-        return answer
-    premises, limit = round_.premises, options.time_limit
-    return timed(with_certificates(answer, snapshot, premises, answer.movable, limit, try_proposal))
+        if forked:
+            state.is_core_lent = lambda: prefetch.is_running
+            state.update_deadline = lambda: offer_baseline() if prefetch.is_ready else None
+        else:
+            offer_baseline()
+        with Interruption() as interruption:
+            search.run()
+        state.interrupted |= interruption.occurred
+        offer_baseline()  # however early an interrupt came, the answer is no worse
+        return prefetch.result()
 
 
 def _build_answer(
@@ -158,23 +188,28 @@ def _build_answer(
     request: MoveRequest,
     round_: MoveRound,
     state: MoveState,
-    baseline: Outcome,
-    seconds: float,
+    baseline: Baseline,
+    timetable: PlannerTimetable,
     watch: ProgressListener,
 ) -> Rebalance:
-    """Run the final pass for some seconds, replay the plan and the baseline, and describe both."""
+    """Run the final passes, and describe the plan and the baseline."""
     problem, mobility, incumbent = state.problem, round_.mobility, state.incumbent
     n_variables, n_constraints = state.size
-    plan = with_soft_constraints(problem, incumbent.best, state.options.prefer, seconds)
+    seconds = 0.0 if state.interrupted else preference_seconds(timetable.time_limit)
+    plan = with_preferences(problem, incumbent.best, state.options.prefer, seconds, timetable)
     if plan is not incumbent.best:
         incumbent.offer(plan, state.evaluate(plan))  # it may have gained in a tier
-    plan = in_batches(problem, plan)
-    unmovable, (_, end) = unmovable_pods(round_, request.options), outcome_of(problem, plan.moves)
+    plan = reordered(problem, plan, timetable)
+    unmovable, end = unmovable_pods(round_, request.options), end_of(problem, plan)
     frees_nodes = mobility.goal in ("free-nodes", "cheapest", "pack")
     is_empty = freed_nodes(round_.cluster, mobility, round_.state) & freed_nodes(
         round_.cluster, mobility, end
     )
-    optimal = replay_to_document(round_, plan, tiers_of(incumbent.valuation, state.bounds()), watch)
+    tiers = tiers_of(incumbent.valuation, state.bounds())
+    if plan is baseline.outcome:
+        optimal = baseline.document.model_copy(update={"tiers": tiers})
+    else:
+        optimal = replay_to_document(round_, plan, tiers, watch, replayed_end(problem, plan))
     return Rebalance(
         instance=snapshot.name,
         goal=mobility.goal,
@@ -189,7 +224,7 @@ def _build_answer(
         optimal=optimal,
         protected=protected_list(round_, request.options),
         rule=BASELINES[mobility.goal],
-        heuristic=replay_to_document(round_, baseline, tiers_of(state.evaluate(baseline)), watch),
+        heuristic=baseline.document,
         front=None,
         assumptions=(
             *move_assumptions(snapshot, round_.move_cluster, admit=mobility.schedules_pending),
@@ -210,21 +245,3 @@ def _optimal_tiers(request: MoveRequest, snapshot: Snapshot, options: SolveOptio
     if answer.stats.interrupted:
         raise KeyboardInterrupt
     return answer.optimal.tiers
-
-
-def _search_seconds(time_limit: float, setup_seconds: float) -> float:
-    """Return the seconds from the start at which the search makes way for the final pass and the replay."""
-    wanted_reserve = max(_MIN_RESERVE_SHARE * time_limit, _RESERVE_PER_SETUP * setup_seconds)
-    return time_limit - min(wanted_reserve, _MAX_RESERVE_SHARE * time_limit)
-
-
-def _baseline(round_: MoveRound, problem: Problem, listener: ProgressListener) -> Outcome:
-    """Return the baseline heuristic's plan."""
-    goal = round_.mobility.goal
-    if goal == "admit":
-        greedy, _ = greedy_outcome(round_.input_cluster, listener=listener)
-        return outcome_of(problem, greedy.moves)[0] if greedy.admissible else Outcome()
-    if goal in ("free-nodes", "cheapest", "pack"):
-        plans = (outcome_of(problem, moves) for moves in ((), empty_nodes_greedily(problem)))
-        return min(plans, key=lambda plan: value_of(problem.cluster, round_.mobility, *plan).costs)[0]
-    return Outcome()

@@ -10,8 +10,9 @@ of pod classes and victim classes.
 
 from __future__ import annotations
 
+from collections import deque
 from itertools import pairwise
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....encoders.moves import movable_by_class
 from ....framework.planning.depth_first import DfsResult, Verdict, depth_first
@@ -42,6 +43,14 @@ _MAX_STEPS: Final = 200
 _MAX_SINGLE_EVICTIONS: Final = 500
 # Moves up to which all orders are searched for one that keeps replicas ready.
 _MAX_SEARCHED_MOVES: Final = 12
+_KEPT_REPLAYS: Final = 3
+
+
+class _Replay(NamedTuple):
+    """A replay that has passed."""
+
+    moves: tuple[Move, ...]
+    end: State
 
 
 def decode(problem: Problem, solution: Solution, deadline: Deadline) -> DfsResult[Move]:
@@ -84,7 +93,10 @@ def in_batches(problem: Problem, outcome: Outcome) -> Outcome:
     first: Sequence[Move] = order.moves if has_fewer_batches else outcome.moves
     replicas = problem.mobility.rules.allowances.replicas
     moves = replicas.with_fewest_outages(first, reorder)
-    return outcome if moves is outcome.moves else outcome_of(problem, moves)[0]
+    if moves is outcome.moves:
+        return outcome
+    replay = _earlier_replay(problem, moves)
+    return outcome_ending_in(problem, moves, replay.end) if replay else outcome_of(problem, moves)[0]
 
 
 def passes_replay(problem: Problem, moves: Sequence[Move]) -> bool:
@@ -93,10 +105,35 @@ def passes_replay(problem: Problem, moves: Sequence[Move]) -> bool:
 
 
 def replay_error(problem: Problem, moves: Sequence[Move]) -> str:
-    """Return why a plan fails the replay; empty if it passes."""
+    """Return why a plan fails the replay; empty if it passes. A plan that has just passed is not repeated."""
     mobility = problem.mobility
     assert mobility is not None
-    return replay_changes(MoveCluster.of(mobility.rules), moves, admit=mobility.schedules_pending).fault
+    if _earlier_replay(problem, moves):
+        return ""
+    end, error = replay_changes(MoveCluster.of(mobility.rules), moves, admit=mobility.schedules_pending)
+    if not error:
+        _latest_replays(problem).append(_Replay(tuple(moves), end))
+    return error
+
+
+def replayed_end(problem: Problem, plan: Outcome) -> State | None:
+    """Return the state in which a plan's replay ended, if it is one of the latest that passed."""
+    replay = _earlier_replay(problem, plan.moves)
+    return replay.end.copy() if replay else None
+
+
+def end_of(problem: Problem, plan: Outcome) -> State:
+    """Return the state in which a plan ends."""
+    return replayed_end(problem, plan) or outcome_of(problem, plan.moves)[1]
+
+
+def _latest_replays(problem: Problem) -> deque[_Replay]:
+    return problem.memo("latest replays", lambda: deque(maxlen=_KEPT_REPLAYS))
+
+
+def _earlier_replay(problem: Problem, moves: Sequence[Move]) -> _Replay | None:
+    steps = tuple(moves)
+    return next((replay for replay in _latest_replays(problem) if replay.moves == steps), None)
 
 
 def batches(moves: Sequence[Move]) -> int:
@@ -109,9 +146,14 @@ def outcome_of(problem: Problem, moves: Sequence[Move]) -> tuple[Outcome, State]
     """Return the plan that takes some steps, and the state in which they end."""
     end = problem.state.copy()
     apply_moves(problem.cluster, end, moves)
+    return outcome_ending_in(problem, moves, end), end
+
+
+def outcome_ending_in(problem: Problem, moves: Sequence[Move], end: State) -> Outcome:
+    """Return the plan that takes some steps, given the state in which they end."""
     victims = dict.fromkeys(sorted(pods_leaving(moves)))  # each maps to None, since it has no preemptor
     allocations = new_allocations(problem.state, end)
-    return Outcome(tuple(moves), placed=bound_nodes(moves), victims=victims, allocations=allocations), end
+    return Outcome(tuple(moves), placed=bound_nodes(moves), victims=victims, allocations=allocations)
 
 
 def find_order(problem: Problem, target: Relocations) -> DfsResult[Move]:

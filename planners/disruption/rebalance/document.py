@@ -8,21 +8,28 @@ from ....framework.planning.measures.replicas import exposure_of
 from ....models.moves import Move
 from ....models.plan import Binding, Tier
 from ....models.results.rebalance import Rebalancing
-from ..moves.replay import replay
+from ..moves.replay import changes_of, replay
 from ..moves.steps import steps_of
 from .decoding import batches
 from .value import freed_nodes
 
 if TYPE_CHECKING:
+    from ....framework.state.state import State
     from ....models.progress import ProgressListener
     from ....solver.plans.outcome import Outcome
     from .round import MoveRound
 
 
 def replay_to_document(
-    round_: MoveRound, outcome: Outcome, tiers: tuple[Tier, ...], listener: ProgressListener
+    round_: MoveRound,
+    outcome: Outcome,
+    tiers: tuple[Tier, ...],
+    listener: ProgressListener,
+    end: State | None = None,
 ) -> Rebalancing:
     """Replay a plan and build its document.
+
+    `end` is the result of an earlier replay of the plan. That suffices if the document has the same steps.
 
     Raises
     ------
@@ -32,7 +39,8 @@ def replay_to_document(
     cluster, mobility = round_.cluster, round_.mobility
     keys, names = [info.key for info in cluster.pods], cluster.node_names
     steps = steps_of(cluster, outcome.moves)
-    end = replay(round_.move_cluster, steps, watch=listener, admit=mobility.schedules_pending)
+    if end is None or tuple(changes_of(round_.move_cluster, steps)) != outcome.moves:
+        end = replay(round_.move_cluster, steps, watch=listener, admit=mobility.schedules_pending)
     before, after = freed_nodes(cluster, mobility, round_.state), freed_nodes(cluster, mobility, end)
     origin = round_.move_cluster.original_by_replacement  # replacement -> the running pod that it replaces
     return Rebalancing(

@@ -48,6 +48,8 @@ _FIRST_TURN_SECONDS: Final = 0.25
 _SECONDS_PER_POD: Final = 1e-4
 # The time that is reserved for building the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
+# Until that is measured: the time for a plan that moves every pod, as a multiple of the time for indexing.
+_PLANNING_PER_INDEXING: Final = 2.5
 # With at most this many pods, CP-SAT goes first, and the first placement does not wait for the kernel.
 _FEW_PODS: Final = 150
 
@@ -74,8 +76,16 @@ class LocalMoves(Method):
         state, problem = self.state, self.state.problem
         assert problem.mobility is not None
         is_supported = problem.mobility.goal in PACKING_GOALS and is_modelled(state.names[tier])
-        has_time = state.deadline.remaining > _PLANNING_RESERVE * self._planning_seconds
+        has_time = state.deadline.remaining > self._planning_reserve
         return is_supported and has_time and bool(self._n_pods) and problem.fits_in_64_bits
+
+    @property
+    def _planning_reserve(self) -> float:
+        """The time to leave for building the placement's plan."""
+        if self._planning_seconds or self._search is None:
+            return _PLANNING_RESERVE * self._planning_seconds
+        moved_share = self._search.placement.n_moves / self._n_pods
+        return _PLANNING_PER_INDEXING * moved_share * self.state.indexing_seconds
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, and the round is not tiny."""
@@ -96,9 +106,9 @@ class LocalMoves(Method):
         """
         state, seconds = self.state, deadline.remaining
         search = self._prepared_search()
-        end = state.deadline.reserving(_PLANNING_RESERVE * self._planning_seconds)
+        end = state.deadline.reserving(self._planning_reserve)
         if not self._planning_seconds:  # not measured yet
-            end = end.fraction(0.5)
+            end = min(end, state.deadline.fraction(0.5))
         lower_bound = state.costs[tier] - state.gaps()[tier]  # the lower bound on the tier's cost
         with search_lock_released():
             self._improve(search, tier, lower_bound, min(Deadline.after(seconds), end))

@@ -48,6 +48,8 @@ _PATIENCE: Final = 64
 _MAX_EFFORT: Final = 8
 # The effort of the first placement.
 _FIRST_EFFORT: Final = 4
+# The share of the time for the first placement in which it retries the nodes that `_close_most` has reopened.
+_RETRY_SHARE: Final = 0.1
 # How often `_best_start` may ask for nodes to free. It asks again if a cohort cannot leave a suggested node.
 _MAX_STARTS: Final = 4
 # The patience of the repair after a pod returns to its node, at effort 0.
@@ -189,6 +191,9 @@ class MoveLocalSearch(NodeExchange):
             placement.assign_despite_overload(np.where(cohort_targets == OUT, placement.node, cohort_targets))
             closing = np.flatnonzero(~in_use).tolist()
         self.try_placing_pending(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
+        if closing and self._close_most(closing, deadline):
+            closing = [node for node in closing if self._in_use[node]]
+            deadline = deadline.fraction(_RETRY_SHARE)
         self._close_in_batches(closing, deadline)
 
     def load(self, nodes: Ints, in_use: Bools) -> None:
@@ -233,12 +238,38 @@ class MoveLocalSearch(NodeExchange):
         # `placement.pods` are the replacements, which have a node only if their pod has moved.
         return _Start(in_use, targets=np.asarray(state.node_of[self.placement.pods], dtype=np.int64))
 
+    def _close_most(self, nodes: Sequence[int], deadline: Deadline) -> bool:
+        """Close some nodes at once, and reopen them one by one for the pods that fit nowhere else.
+
+        The relaxation leaves no spare capacity, so among thousands of pods a few are always left over.
+        Return whether the result is valid and no worse; otherwise nothing changes.
+        """
+        placement, before = self.placement, self._checkpoint()
+        self._in_use[nodes] = False
+        placement.assign(np.where(np.isin(before.nodes, nodes), OUT, before.nodes))
+        for rank, max_absent in enumerate(before.n_absent_by_rank):
+            patiences = [1, _PATIENCE // 8, _PATIENCE]
+            while placement.n_absent_by_rank[rank] > max_absent and not deadline.expired:
+                pods = self._absent_pods(rank)
+                pods = pods[before.nodes[pods] != OUT]
+                pods = pods[np.argsort(-placement.size[pods], kind="stable")]
+                if not patiences:
+                    closed = before.nodes[pods][~self._in_use[before.nodes[pods]]]
+                    self._in_use[closed[: 1 + len(closed) // _PATIENCE]] = True
+                    patiences = [_PATIENCE // 8] if len(closed) else []
+                if not (patiences and len(pods)):
+                    break
+                placement.insert_each(
+                    pods, max_absent=max_absent, patience=patiences.pop(0), deadline=deadline
+                )
+        return self._keep_or_restore(before)
+
     def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
         """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""
         pods = np.bincount(self.placement.node[self.placement.node != OUT], minlength=len(self._never_freed))
         # The nodes with the fewest pods per price come first.
         batches = [sorted(nodes, key=lambda node: int(pods[node]) / max(int(self.prices[node]), 1))]
-        while batches and not deadline.expired:
+        while nodes and batches and not deadline.expired:
             batch = batches.pop()
             if not self._exchange(batch, [], _FIRST_EFFORT, deadline.fraction(0.6)) and len(batch) > 1:
                 half = len(batch) // 2

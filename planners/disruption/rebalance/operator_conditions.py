@@ -9,7 +9,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....solver.deadline import monotonic
 from ...interruption import Interruption
 from ..moves.assumptions import operator_condition
 from ..moves.obstacles import closed_budgets
@@ -22,6 +21,7 @@ if TYPE_CHECKING:
     from ....models.results.provision import PurchaseTier
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
+    from ...timetable import PlannerTimetable
     from .round import MoveRound
 
 # The second search gets as long as the first took, but at least this long, within the time limit.
@@ -34,7 +34,7 @@ def operator_conditions(
     tiers: Sequence[Tier | PurchaseTier],
     solve: Callable[[Snapshot, SolveOptions], Sequence[Tier | PurchaseTier]] | None,
     options: SolveOptions,
-    start: float,
+    timetable: PlannerTimetable,
 ) -> tuple[tuple[VerdictCondition, ...], bool]:
     """Return a condition for each closed budget that keeps a pod in place and that an operator may open.
 
@@ -47,12 +47,10 @@ def operator_conditions(
         The tiers of the best plan of the first search.
     solve : callable or None
         Returns the tiers of the same request for another cluster; None if there may be no second search.
-    start : float
-        When the time limit began.
     """
     conditions = _by_budget(round_)
-    elapsed = monotonic() - start
-    seconds = min(options.time_limit - elapsed, max(elapsed, _MIN_SECONDS))
+    elapsed = timetable.elapsed
+    seconds = min(timetable.before_output.remaining, max(elapsed, _MIN_SECONDS))
     has_time = seconds >= elapsed  # with less time than the first search took, a proof is unlikely
     if conditions and solve and has_time:
         budgets = tuple(item for item in snapshot.pod_disruption_budgets if item.key not in conditions)

@@ -44,11 +44,11 @@ def greedy_order(problem: Problem, target: Relocations, *, in_batches: bool = Tr
 
 def closest_moves(problem: Problem, target: Relocations, deadline: Deadline) -> list[Move]:
     """Order a heuristic's steps. If that fails, omit the pending pods, and then the moves that get stuck."""
-    order = MoveOrder(problem, target, deadline)
+    order = MoveOrder(problem, target, deadline, spares_last_replicas=True)
     if order.run() and not broken_groups(problem.cluster, bound_nodes(order.moves), target.victims):
         return order.moves
     while not deadline.expired:
-        order = MoveOrder(problem, target, deadline, binds_pending=False)
+        order = MoveOrder(problem, target, deadline, binds_pending=False, spares_last_replicas=True)
         order.run()
         placed, evicted = bound_nodes(order.moves), set(pods_leaving(order.moves))
         stuck = {i for i in evicted if order.targets.rules.replacement_of(i) not in placed}
@@ -61,6 +61,8 @@ def closest_moves(problem: Problem, target: Relocations, deadline: Deadline) -> 
 
 class MoveOrder(GreedyPass):
     """An order under construction. It evicts no pod after its deadline.
+
+    If it `spares_last_replicas`, it evicts a workload's last ready replica only if no other pod has a place.
 
     Attributes
     ----------
@@ -77,16 +79,18 @@ class MoveOrder(GreedyPass):
         *,
         in_batches: bool = True,
         binds_pending: bool = True,
+        spares_last_replicas: bool = False,
     ) -> None:
         super().__init__(problem, target.counts)
         self.targets = targets_of(problem, target)
         self.moves: list[Move] = []
         self.prefix_length = 0
         self._deadline = deadline
+        self._spares_last_replicas = spares_last_replicas
         self._rules, self._in_batches = self.targets.rules, in_batches
         self._state = problem.state.copy()
         self._below_quorum: frozenset[int] = frozenset()  # bound replacements whose gang is incomplete
-        self._to_evict = dict.fromkeys(target.victims)
+        self._to_evict = dict.fromkeys(sorted(target.victims, key=lambda v: (self._replacement_class(v), v)))
         # By class: the unbound replacements of evicted pods, and the unbound pending pods of the input.
         self._unbound: dict[int, deque[int]] = defaultdict(deque)
         self._pending: dict[int, deque[int]] = defaultdict(deque)
@@ -184,13 +188,26 @@ class MoveOrder(GreedyPass):
         """
         if self._deadline.expired:
             return False
-        victims = sorted(self._to_evict, key=lambda victim: (self._replacement_class(victim), victim))
+        victims = list(self._to_evict)
+        spared: list[int] | None = [] if self._spares_last_replicas else None
+        if self._evict_placeable(victims, spared) or self._evict_placeable(spared or (), None):
+            return True
+        first = next(self._blocking_pods(victims), None)
+        if first is not None:
+            self._evict(first)
+        return first is not None
+
+    def _evict_placeable(self, victims: Sequence[int], spared: list[int] | None) -> bool:
+        """Evict those that have a feasible place, and return whether any has. `spared` gets last replicas."""
         spare_bindings: dict[int, int] = {}  # by class: feasible bindings that no evicted pod waits for
         evicted = False
         for victim in victims:
-            if not self._may_evict(victim):
-                continue
             class_index = self._replacement_class(victim)
+            if spare_bindings.get(class_index, 1) <= 0 or not self._may_evict(victim):
+                continue
+            if spared is not None and self._rules.allowances.replicas.is_last(self._state, victim):
+                spared.append(victim)
+                continue
             if class_index not in spare_bindings:
                 n_feasible = self._count_feasible_bindings(class_index)
                 spare_bindings[class_index] = n_feasible - len(self._unbound[class_index])
@@ -199,13 +216,8 @@ class MoveOrder(GreedyPass):
                 self._evict(victim)
                 evicted = True
                 if not self._in_batches:
-                    return True
-        if evicted:
-            return True
-        first = next(self._blocking_pods(victims), None)
-        if first is not None:
-            self._evict(first)
-        return first is not None
+                    break
+        return evicted
 
     def _blocking_pods(self, victims: Sequence[int]) -> Iterator[int]:
         """Yield the `victims` that may be evicted now, those most likely to unblock a binding first.

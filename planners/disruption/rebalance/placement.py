@@ -58,6 +58,8 @@ _INTERPRETED_PATIENCE: Final = 32
 _INTERPRETED_SLOWDOWN: Final = 100
 # The entry of the kernel's `cost` array that counts the absent pods of rank 0.
 _RUNNING_TIER: Final = 1
+# The steps between two readings of the clock in `insert_each`.
+_STEPS_PER_CALL: Final = 2_000
 
 
 class Placement:
@@ -189,6 +191,16 @@ class Placement:
             if state.cost[tier] == n_absent or deadline.expired:
                 return  # the patience is for all pods together; the caller may try again with more
             pods = pods[n_tried:]
+
+    def insert_each(self, pods: Ints, *, max_absent: int, patience: int, deadline: Deadline) -> None:
+        """Like `insert` without extra moves, but each pod has its own patience, so none blocks the rest."""
+        state = self._state
+        tier = _tier_of_rank(int(self.rank[pods[0]]))
+        state.lower_bound[tier] = max_absent
+        state.scalars[EXTRA_MOVES] = int(tier == _RUNNING_TIER)
+        patience, steps = self._capped(patience), self._capped(_STEPS_PER_CALL)
+        while len(pods) and state.cost[tier] > max_absent and not deadline.expired:
+            pods = pods[self._run(search.INSERT, pods, tier=tier, patience=patience, limit=steps) :]
 
     def repair(self, patience: int, extra_moves: int) -> bool:
         """Remove all overload as `insert` does, or change nothing; return whether that succeeded."""

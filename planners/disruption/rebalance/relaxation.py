@@ -23,7 +23,7 @@ from ....solver.backends.sparse_rows import rows_of
 from ....solver.bounds.lp_relaxation import approximate_solution
 from ...packing.aggregate.coverage import Coverage
 from ...packing.aggregate.dimensions import capacity_dimensions
-from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum
+from ...packing.aggregate.relaxation import AggregateRelaxation, Optimum, lp_seconds
 from .evenness import min_squared_loads
 from .node_choice import eviction_limits, move_choice
 
@@ -38,8 +38,6 @@ if TYPE_CHECKING:
     from ...packing.aggregate.relaxation import TierValues
     from ...packing.priced_model import Limit
 
-# Seconds that the linear relaxation gets even after the deadline.
-_LP_SECONDS: Final = 1.0
 # In `suggested_use`, the most expensive node costs as much as this many moves, so that moves only break ties.
 _NODE_WEIGHT: Final = 10**6
 
@@ -105,7 +103,7 @@ class MoveRelaxation(AggregateRelaxation):
         weights = np.abs(self.cost_vector(goal.terms, len(rows.variable_lower)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
         cost += self.cost_vector(self.goals[tiers.MOVES].terms, len(cost))
-        values = approximate_solution(rows, cost, max(deadline.remaining, _LP_SECONDS))
+        values = approximate_solution(rows, cost, lp_seconds(len(cost), deadline))
         return {} if values is None else self.used(values)
 
     @cached_property

@@ -35,6 +35,11 @@ if TYPE_CHECKING:
 # The most seconds for one solve of the aggregate relaxation, and its share of the remaining time.
 _RELAXATION_SECONDS: Final = 5.0
 _RELAXATION_SHARE: Final = 0.2
+# What it leaves for the first plan of local search, as a multiple of the time for indexing.
+_RELAXATION_RESERVE: Final = 3.0
+
+FIRST_PLAN_PER_INDEXING: Final = 1.4
+"""The time in which the search of a large round has its first plan, as a multiple of that for indexing."""
 
 
 class AggregateBounds(AggregateMethod):
@@ -47,11 +52,20 @@ class AggregateBounds(AggregateMethod):
         return self.state.is_large
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Bound all tiers; return False, since more time would gain nothing."""
+        """Bound the open tiers; return False, since more time would gain nothing.
+
+        The integer program gets only time that local search can spare. The linear one always runs.
+        """
         state = self.state
         state.refresh_costs()
         for each in filter(self.applies, range(len(state.names))):
-            seconds = min(max(_RELAXATION_SHARE * state.deadline.remaining, 1.0), _RELAXATION_SECONDS)
+            if not state.gaps()[each]:
+                continue
+            spare, min_seconds = state.deadline.remaining, 1.0
+            if state.is_large and not state.tally(LocalMoves.name).plans:
+                spare -= _RELAXATION_RESERVE * state.indexing_seconds
+                min_seconds = min(min_seconds, spare)
+            seconds = min(max(_RELAXATION_SHARE * spare, min_seconds), _RELAXATION_SECONDS)
             if self._bound_tier(state.relaxation, each, Deadline.after(seconds)).bound is not None:
                 state.report_best(state.names[each])
         return False

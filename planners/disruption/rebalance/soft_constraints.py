@@ -25,7 +25,7 @@ from ....solver.preferences.node_exchange import exchange_nodes
 from ....solver.preferences.search import PreferenceSearch, kernel_for
 from ...packing.priced_model import has_array_model
 from .assignment import Relocations
-from .decoding import find_order, outcome_of, passes_replay
+from .decoding import end_of, find_order, outcome_of, passes_replay
 from .node_choice import eviction_limits
 from .placement import Placement
 from .value import freed_nodes, value_of
@@ -50,7 +50,7 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, secon
     kernel, seconds = kernel_for(len(cluster.pending), cluster, seconds)
     if kernel is None:
         return outcome
-    _, end = outcome_of(problem, outcome.moves)
+    end = end_of(problem, outcome)
     costs = value_of(cluster, mobility, outcome, end, prefer).costs
     search, placement = search_of_moves(problem, end, kernel, prefer)
     s = search.state

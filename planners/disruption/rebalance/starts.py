@@ -64,8 +64,8 @@ def completed(
     places: Mapping[tuple[int, int], int],
     in_use: Bools,
     deadline: Deadline,
-) -> list[Move]:
-    """Extend a plan: empty the nodes that are not `in_use`, and place the pending pods.
+) -> tuple[list[Move], State]:
+    """Extend a plan: empty the nodes that are not `in_use`, and place the pending pods. Also return its end.
 
     Those first take the `places` of their class that are left, and then the best fit.
     """
@@ -98,7 +98,7 @@ def completed(
             if i in class_of and i not in rules.replacements and state.node_of[i] < 0
         }
         moves += place_replacements(rules, state, pending, preferring_nodes(choice, in_use))
-    return moves
+    return moves, state
 
 
 def try_moving(

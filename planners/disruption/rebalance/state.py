@@ -23,11 +23,10 @@ from ....framework.state.moves import Bind, Leave, Mark
 from ....models import tiers
 from ....solver.deadline import NEVER, Deadline
 from ....solver.failures import containing_errors
-from ....solver.plans.objective import end_state
 from ....solver.search.state import Decoded
 from ...packing.planner_state import PlannerState
 from .assignment import match_evictions_to_bindings
-from .decoding import conflict_of, decode, outcome_of, replay_error
+from .decoding import conflict_of, decode, end_of, outcome_ending_in, outcome_of, replay_error
 from .order import closest_moves
 from .relaxation import MoveRelaxation
 from .spread_rows import add_final_spread_rows
@@ -48,7 +47,12 @@ if TYPE_CHECKING:
 
 @dataclass
 class MoveState(PlannerState):
-    """The state of the search of one problem with moves."""
+    """The state of the search of one problem with moves.
+
+    `indexing_seconds` is the time that building the problem took. Ordering and replaying a plan grow with it.
+    """
+
+    indexing_seconds: float = 0.0
 
     @cached_property
     def relaxation(self) -> MoveRelaxation:
@@ -134,7 +138,7 @@ class MoveState(PlannerState):
         assert mobility is not None
         if mobility.goal == "admit":
             return np.ones(cluster.n_nodes, dtype=np.bool_)
-        _, end = outcome_of(self.problem, self.incumbent.best.moves)
+        end = end_of(self.problem, self.incumbent.best)
         if mobility.goal == "pack":
             return occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
         return ~freed_nodes(cluster, mobility, end)
@@ -157,8 +161,9 @@ class MoveState(PlannerState):
         if target is None or len(target.victims) > mobility.max_moves or deadline.expired:
             return []
         in_use = np.ones(problem.cluster.n_nodes, dtype=np.bool_) if in_use is None else in_use
-        moves = completed(problem, closest_moves(problem, target, deadline), target.counts, in_use, deadline)
-        outcome, end = outcome_of(problem, moves)
+        ordered = closest_moves(problem, target, deadline)
+        moves, end = completed(problem, ordered, target.counts, in_use, deadline)
+        outcome = outcome_ending_in(problem, moves, end)
         self.offer(outcome, end, may_be_invalid=True)
         return [pod for pod in target.victims if pod not in outcome.victims]
 
@@ -196,7 +201,7 @@ class MoveState(PlannerState):
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of a plan of moves."""
-        end = end_state(self.problem.cluster, outcome) if end is None else end
+        end = end_of(self.problem, outcome) if end is None else end
         mobility = self.problem.mobility
         assert mobility is not None
         return value_of(self.problem.cluster, mobility, outcome, end, self.options.prefer)

@@ -99,7 +99,7 @@ class Coverage:
         regions, position = np.unique(self._region_of_group[groups], return_inverse=True)
         bits = self._bits_of_region[regions]
         for nodes in with_checkpoints(self._node_sets(groups)):
-            confined = groups[~(bits & ~np.packbits(nodes)).any(axis=1)[position]]
+            confined = groups[np.asarray(~(bits & ~np.packbits(nodes)).any(axis=1))[position]]
             is_pending = confined < len(self._pending_classes)
             supply = dimension.supply * nodes
             for unit in (

@@ -46,9 +46,14 @@ if TYPE_CHECKING:
 
 # Seconds that the linear relaxation gets even after the deadline: a base, and more for each variable.
 _LP_SECONDS: Final = 1.0
-_LP_SECONDS_PER_VARIABLE: Final = 1e-4
+_LP_SECONDS_PER_VARIABLE: Final = 1e-3
 # A value this little above an integer is numerical noise, and is not rounded up.
 _LP_TOLERANCE: Final = 1e-6
+
+
+def lp_seconds(n_variables: int, deadline: Deadline) -> float:
+    """Return the time limit of a linear relaxation. It is quick, and useless unless it ends."""
+    return max(deadline.remaining, _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * n_variables)
 
 
 class Optimum(NamedTuple):
@@ -146,8 +151,7 @@ class AggregateRelaxation:
         rows = linearise(rows_of(model))
         sign = 1 if goal.sense == "min" else -1  # `cost` and `bounds` are in terms of minimisation
         cost = self.cost_vector(goal.terms, len(rows.variable_lower)) * sign
-        min_seconds = _LP_SECONDS + _LP_SECONDS_PER_VARIABLE * len(cost)
-        duals, lp_values = solve_rows(rows, cost, max(deadline.remaining, min_seconds))
+        duals, lp_values = solve_rows(rows, cost, lp_seconds(len(cost), deadline))
         bounds = [] if duals is None else [safe_bound(rows, cost, duals) + sign * goal.terms.constant]
         proposal = None if lp_values is None else np.ceil(lp_values - _LP_TOLERANCE)
 

@@ -29,10 +29,10 @@ from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models import tiers
 from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.purchases import PRICE_SCALE
+from kubestow.planners import spare_core
 from kubestow.planners.capacity import joint_search
 from kubestow.planners.capacity.provision import estimate as estimate_module
 from kubestow.planners.capacity.provision import search as search_module
-from kubestow.planners.capacity.provision import spare_core
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.count_limits import CountLimits
 from kubestow.planners.capacity.provision.order import PurchaseLimits

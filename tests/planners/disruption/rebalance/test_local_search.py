@@ -17,7 +17,8 @@ from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.planners.packing.lexicographic import LexicographicResult
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.kernel.search import run_task
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.scheduler import schedule
 from kubestow.solver.work import metering
@@ -194,3 +195,12 @@ def test_plans_replay_and_respect_the_limit_and_the_bound(seed):
     free, moves, bound = search(moves_round(seed, waiting=waiting), max_moves=max_moves, waiting=waiting)
     assert free <= bound
     assert moves <= max_moves
+
+
+def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
+    round_ = move_round(loaded("6", "6", "6", "2", "2"), MoveRequest(goal="free-nodes"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    # The third pod of 6 CPUs fits on neither of the first two nodes.
+    assert local._close_most([2, 3, 4], NEVER)  # noqa: SLF001
+    assert local.placement.may_receive_pods.tolist() == [True, True, True, False, False]

@@ -43,3 +43,13 @@ def test_moves_come_as_close_to_placement_as_the_rules_allow(planned, reached):
     assert passes_replay(problem, moves)
     _, end = outcome_of(problem, moves)
     assert "".join("abcde-"[n] for n in end.node_of[replacements]) == reached
+
+
+def test_first_order_keeps_a_ready_replica_if_it_can():
+    round_ = move_round(
+        cluster(*(node(name, cpu="4") for name in "abc"), *replicas("ab")), MoveRequest(goal="pack")
+    )
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    moves = closest_moves(problem, Relocations(tuple(round_.mobility.replacement_by_pod), {(0, 2): 2}), NEVER)
+    assert len(moves) == 6
+    assert not round_.mobility.rules.allowances.replicas.outages(moves)

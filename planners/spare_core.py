@@ -6,16 +6,17 @@ import sys
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
-from ....solver.engines.engine import BackgroundTask, has_spare_core
+from ..models.memory import collection_paused
+from ..solver.engines.engine import BackgroundTask, has_spare_core
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
-    from ....solver.options import SolveOptions
+    from ..solver.options import SolveOptions
 
 T = TypeVar("T")
 
-# With fewer pending pods, a process costs more than it saves.
+# With fewer pods to place, a process costs more than it saves.
 _MIN_PODS: Final = 500
 
 
@@ -29,16 +30,26 @@ class Prefetch(Generic[T]):
 
     def __init__(self, compute: Callable[[], T], task: BackgroundTask | None) -> None:
         self._compute, self._task = compute, task
+        self._result: T | None = None
 
     @property
     def is_ready(self) -> bool:
         """Whether a child process has finished."""
         return self._task is not None and not self._task.is_busy
 
+    @property
+    def is_running(self) -> bool:
+        """Whether a child process is still at work."""
+        return self._task is not None and self._task.is_busy
+
     def result(self) -> T:
         """Wait for the child process. If there is none, or it was killed, compute the result here."""
-        result: T | None = None if self._task is None else self._task.receive()
-        return self._compute() if result is None else result
+        if self._result is None and self._task is not None:
+            with collection_paused():
+                self._result = self._task.receive()
+        if self._result is None:
+            self._result = self._compute()
+        return self._result
 
 
 @contextmanager

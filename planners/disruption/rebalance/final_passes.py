@@ -1,0 +1,76 @@
+"""Leave time after a search for moves, and improve its plan without changing the tiers if time remains.
+
+The steps after the search grow with the round as indexing does, so they are estimated in multiples of that.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ....solver.timetable import preference_seconds
+from .decoding import in_batches
+from .soft_constraints import with_soft_constraints
+
+if TYPE_CHECKING:
+    from ....encoders.problem import Problem
+    from ....solver.plans.outcome import Outcome
+    from ...timetable import PlannerTimetable
+    from .round import MoveRound
+
+# A pass orders the moves once or twice and replays them. This is for a plan that moves every pod.
+_PASS_PER_INDEXING: Final = 2.0
+# Describing and printing an answer: a fixed part, more if every pod may move, and more for another index.
+_OUTPUT_PER_INDEXING: Final = 0.3
+_MOVES_PER_INDEXING: Final = 0.5
+_INDEX_FOR_EXECUTION: Final = 0.6
+# The search leaves at least the first share of the limit, and time for the passes only within the second.
+_MIN_RESERVE_SHARE: Final = 0.1
+_MAX_RESERVE_SHARE: Final = 1 / 3
+
+
+def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
+    """Estimate the time for describing and printing the answer of a round."""
+    n_pods = len(round_.cluster.pending)
+    n_placed = n_pods - len(round_.mobility.replacement_by_pod) + round_.mobility.max_moves
+    factor = _OUTPUT_PER_INDEXING + _MOVES_PER_INDEXING * min(n_placed / max(n_pods, 1), 1)
+    return (factor + _INDEX_FOR_EXECUTION * round_.move_cluster.has_safe_targets) * indexing_seconds
+
+
+def search_seconds(timetable: PlannerTimetable) -> float:
+    """Return the seconds from the start at which the search ends. Tiers matter more than the final passes."""
+    limit, output = timetable.time_limit, timetable.output_seconds
+    with_passes = output + _PASS_PER_INDEXING * timetable.indexing_seconds + preference_seconds(limit)
+    reserve = with_passes if with_passes <= _MAX_RESERVE_SHARE * limit else output
+    return max(limit - max(reserve, _MIN_RESERVE_SHARE * limit), _MIN_RESERVE_SHARE * limit)
+
+
+def with_preferences(
+    problem: Problem, plan: Outcome, prefer: str, seconds: float, timetable: PlannerTimetable
+) -> Outcome:
+    """Search for some seconds for the lowest cost of preferences, if that leaves time for `reordered`."""
+    if seconds <= 0:
+        return plan
+    fixed_seconds = _pass_seconds(problem, plan, timetable)
+    better = timetable.if_time(
+        "apply the pods' preferences",
+        lambda: with_soft_constraints(problem, plan, prefer, seconds),
+        fixed_seconds,
+        timetable.before_output.reserving(fixed_seconds),
+    )
+    return better or plan
+
+
+def reordered(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> Outcome:
+    """Return the plan in an order with fewer outages or batches, if one is found in time."""
+    better = timetable.if_time(
+        "look for an order with fewer outages and batches",
+        lambda: in_batches(problem, plan),
+        _pass_seconds(problem, plan, timetable),
+        timetable.before_output,
+    )
+    return better or plan
+
+
+def _pass_seconds(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> float:
+    placed_share = len(plan.placed) / max(len(problem.cluster.pending), 1)
+    return _PASS_PER_INDEXING * placed_share * timetable.indexing_seconds

@@ -1,0 +1,96 @@
+"""Keep a planner's time limit: skip optional steps that do not fit, and say if the limit is too short."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING, Final, TypeVar
+
+from ..solver.deadline import Deadline, OutOfTime, monotonic, peek_clock
+from ..solver.lateness import ShortLimitNotice, sufficient_limit
+from ..solver.work import is_metering
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+T = TypeVar("T")
+
+# A step of at most this length runs however late it is, so that small answers are always complete.
+_QUICK_SECONDS: Final = 1.5
+# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
+_LATE_SHARE: Final = 0.1
+_LATE_SECONDS: Final = 2.0
+
+
+def at_least_quick(deadline: Deadline) -> Deadline:
+    """Return the deadline for a step that starts now, extended so that a quick one always finishes."""
+    return max(deadline, Deadline.after(_QUICK_SECONDS))
+
+
+class PlannerTimetable:
+    """The clock of a planner that starts now. As a context manager, it clears its remark on the terminal.
+
+    Attributes
+    ----------
+    end : Deadline
+        When the answer must have been printed.
+    indexing_seconds : float
+        The time that indexing the round took. The other steps are estimated in multiples of it.
+    output_seconds : float
+        The time that the steps after the search are expected to take, apart from the optional ones.
+    """
+
+    def __init__(self, time_limit: float) -> None:
+        self.time_limit, self.start = time_limit, monotonic()
+        self.end = Deadline(self.start + time_limit)
+        self.indexing_seconds = self.output_seconds = 0.0
+        self._omitted: dict[str, None] = {}
+        self._notice = ShortLimitNotice()
+
+    def __enter__(self) -> PlannerTimetable:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._notice.close()
+
+    @property
+    def elapsed(self) -> float:
+        """The seconds since the start."""
+        return peek_clock() - self.start
+
+    @property
+    def before_output(self) -> Deadline:
+        """When the search and the optional steps must end."""
+        return self.end.reserving(self.output_seconds)
+
+    def expect(self, *, first_plan_seconds: float, output_seconds: float) -> None:
+        """Record how long the search needs for a first plan, and the steps after it; warn if that is late."""
+        self.output_seconds = output_seconds
+        needed_seconds = self.elapsed + first_plan_seconds + output_seconds
+        if needed_seconds > max(self.time_limit, _LATE_SECONDS) and not is_metering():
+            self._notice.show(needed_seconds)
+
+    def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
+        """Run an optional step that takes about some seconds; None if it does not end before a deadline."""
+        if seconds <= _QUICK_SECONDS or is_metering():
+            return step()
+        if seconds <= deadline.remaining:
+            with suppress(OutOfTime), deadline.enforced():
+                return step()
+        self.omit(purpose)
+        return None
+
+    def omit(self, purpose: str) -> None:
+        """Record that there was no time for something, given as the words after "to"."""
+        self._omitted[purpose] = None
+
+    def notes(self) -> tuple[str, ...]:
+        """Return the notes on omitted steps, and on a time limit that was clearly exceeded."""
+        notes = []
+        if self._omitted:
+            notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}")
+        if self.elapsed > (1 + _LATE_SHARE) * self.time_limit + _LATE_SECONDS and not is_metering():
+            notes.append(
+                f"the time limit of {self.time_limit:g} s was exceeded by steps that always finish, such as "
+                f"indexing and the replay; raise it to {sufficient_limit(self.elapsed)} s"
+            )
+        return tuple(notes)

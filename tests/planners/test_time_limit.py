@@ -1,0 +1,171 @@
+"""The planners of moves keep their time limit, do slow steps once, and say what they had no time for."""
+
+import sys
+from dataclasses import replace
+
+import pytest
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
+from support.generators.consolidation import best_costs, costs_of, tiny_consolidation
+from support.generators.moves import moves_round
+from support.sweeps import seeds
+
+from kubestow.instances.node_groups.file import read_catalogue
+from kubestow.instances.what_if.apply import apply_changes
+from kubestow.models.checkpoints import checkpoint
+from kubestow.models.kubernetes.label_selectors import CompiledSelector
+from kubestow.models.progress import BACKGROUND_WORK
+from kubestow.planners import spare_core
+from kubestow.planners.apply import execution
+from kubestow.planners.capacity.consolidate import search as consolidation_search
+from kubestow.planners.capacity.consolidate.answer import consolidate
+from kubestow.planners.disruption.moves import replay
+from kubestow.planners.disruption.moves.steps import steps_of
+from kubestow.planners.disruption.rebalance import api, decoding, final_passes
+from kubestow.planners.disruption.rebalance.round import MoveRequest
+from kubestow.planners.timetable import PlannerTimetable
+from kubestow.solver.deadline import Deadline, use_clock
+
+FREE_NODES = MoveRequest(goal="free-nodes")
+PAST = Deadline(-1.0)
+UNFINISHED = "the time limit left no time to finish the baseline (its result is partial)"
+needs_fork = pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
+
+
+def half_empty(n_nodes=4):
+    nodes = [node(f"n{n}", cpu="2").label(size="s") for n in range(n_nodes)]
+    return cluster(*nodes, *(pod(f"p{n}").owned().req(cpu="1").on(f"n{n}") for n in range(n_nodes)))
+
+
+def test_optional_step_runs_if_it_is_quick_or_fits():
+    now = [0.0]
+
+    def overrun():
+        now[0] += 30
+        checkpoint(1_000)
+
+    with use_clock(lambda: now[0]), PlannerTimetable(60) as timetable:
+        assert timetable.if_time("a", lambda: 1, 0.5, PAST) == 1
+        assert timetable.if_time("b", lambda: 2, 10, Deadline(20)) == 2
+        assert timetable.notes() == ()
+        assert timetable.if_time("c", pytest.fail, 21, Deadline(20)) is None
+        assert timetable.if_time("d", overrun, 10, Deadline(20)) is None
+        assert timetable.notes() == ("the time limit left no time to c, or to d",)
+
+
+def test_short_limit_is_announced_early_and_noted_afterwards():
+    now = [0.0]
+    with use_clock(lambda: now[0]), PlannerTimetable(20) as timetable:
+        now[0] = 10
+        timetable.expect(first_plan_seconds=4, output_seconds=5)
+        assert not any("too little time" in text for text in BACKGROUND_WORK)
+        timetable.expect(first_plan_seconds=10, output_seconds=5)
+        assert any("too little time" in text for text in BACKGROUND_WORK)
+        now[0] = 30
+        assert timetable.notes()[0].startswith("the time limit of 20 s was exceeded")
+    assert not any("too little time" in text for text in BACKGROUND_WORK)
+
+
+def test_unfinished_rebalancing_baseline_is_noted(monkeypatch):
+    assert api.rebalance(half_empty(), FREE_NODES, OPTIONS).notes == ()
+    monkeypatch.setattr(api, "baseline_deadline", lambda *_, forked: PAST)
+    answer = api.rebalance(half_empty(), FREE_NODES, OPTIONS)
+    assert (answer.notes, answer.heuristic.freed, len(answer.optimal.freed)) == ((UNFINISHED,), (), 2)
+
+
+def test_unfinished_consolidation_baseline_is_noted(monkeypatch):
+    group = {"name": "s", "price": 1, "template": {"labels": {"size": "s"}, "allocatable": {"cpu": "2"}}}
+    catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
+    monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
+    answer = consolidate(half_empty(), catalogue, apply_changes, options=OPTIONS)
+    assert (answer.notes, answer.heuristic.price, answer.optimal.price) == ((UNFINISHED,), 4, 2)
+
+
+def test_final_passes_that_do_not_fit_are_noted(monkeypatch):
+    monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
+    monkeypatch.setattr(final_passes, "in_batches", pytest.fail)
+    (note,) = api.rebalance(half_empty(), FREE_NODES, OPTIONS).notes
+    assert "preferences" in note
+    assert "fewer outages" in note
+
+
+def test_plan_of_the_search_is_replayed_exactly_once(monkeypatch):
+    replayed, original = [], replay.replay_changes
+
+    def counting(move_cluster, changes, *args, **options):
+        replayed.append(steps_of(move_cluster.cluster, changes))
+        return original(move_cluster, changes, *args, **options)
+
+    monkeypatch.setattr(api, "baseline_deadline", lambda *_, forked: PAST)
+    monkeypatch.setattr(replay, "replay_changes", counting)
+    monkeypatch.setattr(decoding, "replay_changes", counting)
+    answer = api.rebalance(half_empty(), FREE_NODES, OPTIONS)
+    assert answer.optimal.steps
+    assert replayed.count(answer.optimal.steps) == 1
+
+
+def test_pods_are_steered_if_kube_scheduler_is_not_simulated_in_time(monkeypatch):
+    def execution_of():
+        return api.rebalance(half_empty(16), FREE_NODES, OPTIONS, with_execution=True).execution
+
+    assert not execution_of().needs_steering
+    monkeypatch.setattr(execution, "at_least_quick", lambda _: PAST)
+    late = execution_of()
+    assert late.needs_steering
+    assert "the time limit ended its simulation" in late.reason
+
+
+@pytest.mark.parametrize("seed", seeds(8, 100))
+@pytest.mark.parametrize("goal", ["free-nodes", "admit"])
+def test_execution_from_the_planners_index_equals_that_from_a_new_one(goal, seed, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(execution, "move_cluster_for_steps", pytest.fail)
+        for attempt in range(100 * seed, 100 * seed + 100):
+            snapshot = moves_round(attempt, waiting=True)
+            answer = api.rebalance(snapshot, MoveRequest(goal=goal), OPTIONS, with_execution=True)
+            if answer.optimal.moves:
+                break
+    assert answer.optimal.moves
+    assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
+
+
+def test_execution_does_not_compare_all_pairs_of_workloads(monkeypatch):
+    def selector_tests(n_workloads):
+        pods = [
+            pod(f"p{n}").label(app=f"a{n}").spread("zone", select={"app": f"a{n}"}).owned().req(cpu="1")
+            for n in range(n_workloads)
+        ]
+        nodes = node("a", zone="z", cpu="200"), node("b", zone="z", cpu="200")
+        snapshot = cluster(*nodes, pod("fixed").on("b"), *(each.on("a") for each in pods))
+        answer = api.rebalance(snapshot, FREE_NODES, OPTIONS)
+        calls, matches = [], CompiledSelector.matches
+        with monkeypatch.context() as patch:
+            patch.setattr(CompiledSelector, "matches", lambda *args: calls.append(1) or matches(*args))
+            assert len(execution.with_execution(answer, snapshot).execution.pods) == n_workloads
+        return len(calls)
+
+    assert selector_tests(20) <= 2.2 * selector_tests(10)
+
+
+@needs_fork
+def test_forked_baseline_equals_the_inline_one(monkeypatch):
+    inline = api.rebalance(half_empty(), FREE_NODES, OPTIONS, with_execution=True)
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    forked = api.rebalance(half_empty(), FREE_NODES, replace(OPTIONS, workers=2), with_execution=True)
+    assert forked.heuristic == inline.heuristic
+    assert [tier.value for tier in forked.optimal.tiers] == [2, 2]
+    assert forked.execution.reason == inline.execution.reason
+
+
+@needs_fork
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(8, 60))
+def test_consolidation_with_forked_bounds_and_baseline_is_optimal(seed, monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(consolidation_search, "_MIN_FORKED_PODS", 0)
+    snapshot, catalogue = tiny_consolidation(seed)
+    options = replace(OPTIONS, workers=2)
+    answer = consolidate(snapshot, catalogue, apply_changes, options=options, applied_to=snapshot)
+    assert costs_of(answer.optimal) == best_costs(snapshot, catalogue) <= costs_of(answer.heuristic)
+    assert answer.status == "OPTIMAL"
+    assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
