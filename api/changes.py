@@ -408,7 +408,8 @@ def _applicable_advice(
     snapshot = snapshot or cluster.snapshot
     conditions = conditions_for_moves(answer, snapshot)
     # The other planners add the execution themselves, from their own index and within their time limit.
-    answer = with_execution(answer, snapshot) if isinstance(answer, Drain) else with_refusal(answer)
+    lacks_execution = isinstance(answer, Drain)
+    answer = with_execution(answer, snapshot) if lacks_execution else with_refusal(answer)
     return made_from(Advice(with_notes_and_conditions(answer, notes, conditions)), cluster)
 
 

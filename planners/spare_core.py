@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import sys
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
 from ..models.memory import collection_paused
+from ..solver.deadline import Deadline, OutOfTime
 from ..solver.engines.engine import BackgroundTask, has_spare_core
 
 if TYPE_CHECKING:
@@ -50,6 +51,16 @@ class Prefetch(Generic[T]):
         if self._result is None:
             self._result = self._compute()
         return self._result
+
+    def result_by(self, deadline: Deadline) -> T | None:
+        """Return the result, or None if it is not there in time. Call this only once."""
+        if self._task is not None:
+            with collection_paused():
+                result: T | None = self._task.last_report(deadline)
+            return result
+        with suppress(OutOfTime), deadline.enforced():
+            return None if deadline.expired else self._compute()
+        return None
 
 
 @contextmanager

@@ -94,7 +94,8 @@ class Provision(DocumentModel):
 
     `greedyScheduled` counts the pods that kube-scheduler places after the purchase. If it does worse than
     `plan`, then `needsSteering` is true: the pods must be directed to their planned nodes. `unsteered` is
-    then the cheapest purchase found that works without this.
+    then the cheapest purchase found that works without this. If there was no time to run kube-scheduler,
+    `greedyScheduled` is null and `needsSteering` is true.
     """
 
     instance: str

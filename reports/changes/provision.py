@@ -49,6 +49,11 @@ def _headlines(answer: Provision) -> list[RenderableType]:
         greedy = "kube-scheduler by itself places fewer of the higher priorities"
     if not answer.needs_steering:
         return [Text(f"  {best}", style="bold")]
+    if answer.greedy_scheduled is None:
+        warning = (
+            "only if pods are steered to planned nodes: there was no time to try kube-scheduler by itself"
+        )
+        return [Text(f"  {best}", style="bold"), Text(f"  {warning}", style="bold")]
     if answer.unsteered is None:
         warning = f"only if pods are steered to planned nodes: {greedy}, and no purchase found suits it"
         return [Text(f"  {best}", style="bold"), Text(f"  {warning}", style="bold")]

@@ -6,9 +6,10 @@ fewer pods on the best purchase, the document also names an *unsteered* purchase
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ....models.inputs.purchases import PRICE_SCALE
+from ....models.memory import collection_paused
 from ....models.progress import ignore_progress
 from ....models.results.provision import (
     Heuristic,
@@ -16,11 +17,11 @@ from ....models.results.provision import (
     Purchase,
     UnsteeredPurchase,
 )
-from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ...assumptions import assumption_about, purchase_assumptions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
+from ...timetable import PlannerTimetable
 from ..premises import purchase_premises
 from ..purchase_tiers import bought_nodes, purchase_tiers
 from .owned import owned_nodes, remaining_offers
@@ -37,6 +38,8 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .trial import ApplyChanges, PurchaseEvaluation
+
+_REFUSALS_PER_INDEXING: Final = 0.6  # they need one more index
 
 
 def provision(
@@ -61,7 +64,8 @@ def provision(
     max_price : int, optional
         The most that may be spent, in millionths.
     options : SolveOptions, optional
-        `time_limit` covers all steps. No pod is evicted, regardless of the eviction limits.
+        `time_limit` covers all steps, and a note names any that it omits. No pod is evicted, regardless of
+        the eviction limits.
     begin : callable
         Called with a description of each step as it begins.
     waited : float
@@ -79,22 +83,26 @@ def provision(
     KubestowError
         If a round needs an unsupported feature, or the groups' minimum sizes cannot be bought.
     """
-    start = monotonic()
     options = options or SolveOptions()
-    owned = owned_nodes(snapshot, catalogue, group_label)
-    catalogue = remaining_offers(catalogue, owned)
-    provisioning = ProvisioningProblem(snapshot, catalogue, options, change, progress, watch)
-    result = search(provisioning, max_price, Deadline(start + options.time_limit), begin)
+
+    def document(result: PurchaseResult) -> Provision:
+        with collection_paused():
+            answer = _document(snapshot, provisioning, result, max_price, owned, timetable)
+        return answer.model_copy(
+            update={"seconds": round(waited + timetable.elapsed, 3), "notes": timetable.notes()}
+        )
 
     def try_proposal(proposal: Proposal) -> Provision | None:
         better = result.improved_by(proposal.purchase, proposal.targets, TRIAL_SECONDS)
-        if better is None:
-            return None
-        return _document(snapshot, provisioning, better, max_price, owned, start - waited)
+        return None if better is None else document(better)
 
-    answer = _document(snapshot, provisioning, result, max_price, owned, start - waited)
-    premises = purchase_premises(provisioning, max_price)
-    return with_certificates(answer, snapshot, premises, 0, options.time_limit, try_proposal)
+    with PlannerTimetable(options.time_limit) as timetable:
+        owned = owned_nodes(snapshot, catalogue, group_label)
+        catalogue = remaining_offers(catalogue, owned)
+        provisioning = ProvisioningProblem(snapshot, catalogue, options, change, progress, watch)
+        result = search(provisioning, max_price, timetable.end, begin, timetable=timetable)
+        premises = purchase_premises(provisioning, max_price)
+        return with_certificates(document(result), snapshot, premises, 0, options.time_limit, try_proposal)
 
 
 def _document(
@@ -103,9 +111,9 @@ def _document(
     result: PurchaseResult,
     max_price: int | None,
     owned: Mapping[str, int],
-    start: float,
+    timetable: PlannerTimetable,
 ) -> Provision:
-    """Describe the result of a search that began at `start`."""
+    """Describe the result of a search."""
     catalogue = provisioning.catalogue
     best = result.best
     heuristics = tuple(
@@ -125,6 +133,15 @@ def _document(
     unmapped = [pod.key for pod in snapshot.pods if pod.key in unqueued and not pod.spec.scheduling_gates]
     existing = {node.name for node in snapshot.nodes}
     in_need = {pod for pod in provisioning.pending if placed.get(pod) not in existing}
+    repairs = tuple(node_repairs(snapshot, in_need)) if in_need else ()
+    refusals = None
+    if not result.interrupted and not provisioning.pending.keys() <= placed.keys():
+        refusals = timetable.if_time(
+            "say why further nodes would not help",
+            lambda: tuple(offer_rejections(provisioning, best, max_price)),
+            _REFUSALS_PER_INDEXING * timetable.indexing_seconds,
+            timetable.end,
+        )
     unsteered = None
     if result.unsteered is not None:
         unsteered = UnsteeredPurchase(
@@ -140,12 +157,12 @@ def _document(
         heuristics=heuristics,
         saved=(min(as_good) - best.price) / PRICE_SCALE if as_good else None,
         waiting=tuple(sorted(pod for pod in (*provisioning.pending, *gated, *unmapped) if pod not in placed)),
-        refusals=() if result.interrupted else tuple(offer_rejections(provisioning, best, max_price)),
-        repairs=tuple(node_repairs(snapshot, in_need)) if in_need else (),
+        refusals=refusals or (),
+        repairs=repairs,
         daemons=provisioning.expanded(best.counts).daemons,
         changes=catalogue.change_set(best.counts).document() if any(best.counts) else None,
         plan=best.plan,
-        greedy_scheduled=sum(best.greedy_placed),
+        greedy_scheduled=sum(best.greedy_placed) if best.greedy else None,
         needs_steering=best.greedy_placed < best.placed_by_level,
         unsteered=unsteered,
         methods=result.methods,
@@ -156,7 +173,7 @@ def _document(
             *purchase_assumptions(snapshot, catalogue, owned),
         ),
         interrupted=result.interrupted,
-        seconds=round(monotonic() - start, 3),
+        seconds=0,
     )
 
 

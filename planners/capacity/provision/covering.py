@@ -77,7 +77,9 @@ class Covering:
                     counts = larger
                     pods[classes] -= contents[:, offer]
                     break
-            else:  # the limits allow no node for the first class
+            else:  # the limits allow no node for the first class, and perhaps none for many others
+                is_for_sale = [self._limits.with_one_node([k], counts) != counts for k in range(len(counts))]
+                pods[~pod_limits[:, is_for_sale].any(axis=1)] = 0
                 pods[classes[0]] = 0
         return added
 

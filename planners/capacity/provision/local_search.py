@@ -30,7 +30,7 @@ import numpy as np
 
 from ....solver.arrays.counters import Rule
 from ....solver.arrays.model import OUT
-from ....solver.deadline import Deadline
+from ....solver.deadline import NEVER, Deadline
 from ....solver.kernel.search import run_task
 from ....solver.local.search import LocalSearch
 from ....solver.search.scheduler import MAX_THREADS, search_lock_released
@@ -90,21 +90,24 @@ class PurchaseSearch(NodeExchange):
 
     # -- placing more pods --
 
-    def start_from(self, hint: Packing, deadline: Deadline) -> bool:
+    def start_from(self, hint: Packing, deadline: Deadline, end: Deadline = NEVER) -> bool:
         """Pack a purchase, and add nodes while that places more pods; return whether that is the best.
 
         The work is done in passes of `_add_nodes`, which also decides whether another pass follows. Each
-        further pass starts from the packing with the most pods so far, without its empty nodes.
+        further pass starts from the packing with the most pods so far, without its empty nodes. A pass
+        that has begun goes on after the `deadline`, but not after the `end`.
         """
         current = self._pack(hint, self._all_placed, deadline.remaining / 2)
         best = current
         while True:
-            best, needs_next_pass = self._add_nodes(current, best, deadline)
+            best, needs_next_pass = self._add_nodes(current, best, deadline, end)
             if not needs_next_pass:
                 return self._keep_and_trim(best)
             current = self._supply.without_empty_nodes(best)
 
-    def _add_nodes(self, current: Packing, best: Packing, deadline: Deadline) -> tuple[Packing, bool]:
+    def _add_nodes(
+        self, current: Packing, best: Packing, deadline: Deadline, end: Deadline
+    ) -> tuple[Packing, bool]:
         """Run one pass of `start_from`; return the packing with the most pods, and whether to run another.
 
         Each step adds nodes for the unplaced pods, and packs again. To stop buying where it does not help, a
@@ -132,7 +135,7 @@ class PurchaseSearch(NodeExchange):
                 added = covering.additional_nodes(counts, self._blocking_pods(current, unplaced))
                 added += self._nodes_for_supporters(self._with_nodes(current, added), unplaced)
                 has_tried_indirect_help = True
-            if not added:
+            if not added or (end is not NEVER and end.expired):
                 break
             current = self._pack(self._with_nodes(current, added), self._all_placed, self._attempt_seconds)
             is_mostly_unplaced = 2 * supply.unplaced_by_class(current) > unplaced  # by class

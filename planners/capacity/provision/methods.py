@@ -21,7 +21,7 @@ from functools import cached_property
 from threading import get_ident
 from typing import TYPE_CHECKING, Final
 
-from ....solver.deadline import Deadline
+from ....solver.deadline import NEVER, Deadline
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method
@@ -48,6 +48,7 @@ _FEW_PODS: Final = 30
 # The aggregate relaxation's first turn, as a share of the time limit, and its minimum for any turn.
 _FIRST_BOUND_SHARE: Final = 0.15
 _MIN_SECONDS: Final = 0.5
+_HURRIED_SHARE: Final = 0.05  # of the remaining time, for its integer program in a hurried search
 # Shares of the rest of a turn.
 _LEVEL_SHARE: Final = 0.4  # for bounding the placed pods of one priority
 _NODES_SHARE: Final = 0.25  # for bounding `NEW_NODES_TIER` in the turn of a higher tier
@@ -58,6 +59,8 @@ _LOCAL_SEARCH_SECONDS_PER_POD: Final = 2e-4
 # The first turn of `BestRound`: time to search, plus time to set up and replay, in units of `trial_seconds`.
 _ROUND_SEARCH_SECONDS: Final = 1
 _ROUND_TRIALS: Final = 4
+# In a hurried search of less than this many `trial_seconds`, the node relaxation would not converge.
+_RELAXATION_TRIALS: Final = 10
 # `PricedPurchases` reuses a model while the model's price limit is at most this many times the best price.
 _REUSE_FACTOR: Final = 1.3
 
@@ -105,8 +108,26 @@ class AggregateBounds(_PurchaseMethod, AggregateMethod):
         return (is_unsolved and self._is_first_open(tier)) or self._best_needs_price_bound(tier)
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether it has had no turn."""
-        return not self._has_run
+        """Whether it has had no turn, or local search has had one and the price still has no bound."""
+        state = self.state
+        if not self._has_run:
+            return True
+        return state.late_greedy is not None and not self._starts and self._lacks_price_bound(tier)
+
+    def _lacks_price_bound(self, tier: int) -> bool:
+        state = self.state
+        return (
+            self._best_needs_price_bound(tier)
+            and not state.bound(PRICE, state.costs)
+            and state.costs[tier] > 0
+        )
+
+    def ensure_price_bound(self) -> None:
+        """Bound the price if the best plan places too few pods for any earlier bound, even if it is late."""
+        tier = self.state.names.index(PRICE)
+        if self._lacks_price_bound(tier):
+            with self.state.turn_of(self.name):
+                self._bound_tier(self._relaxation, tier, Deadline.after(_MIN_SECONDS))
 
     def first_budget(self, tier: int) -> float:
         """Return a long first turn, because a turn does not continue the previous one."""
@@ -118,6 +139,8 @@ class AggregateBounds(_PurchaseMethod, AggregateMethod):
         state.announce_step("aggregate relaxation bound")
         _ = self._relaxation  # build it now, so that this does not count against the turn
         deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
+        if state.late_greedy is not None:  # local search has little time
+            deadline = min(deadline, state.deadline.fraction(_HURRIED_SHARE))
         if self._has_run and self._best_needs_price_bound(tier):
             self._bound_tier(self._relaxation, tier, deadline)
         else:
@@ -215,12 +238,13 @@ class PurchaseLocalSearch(_PurchaseMethod):
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
         self._has_run = True
         costs_before = local.costs
+        end = NEVER if state.late_greedy is None else state.deadline
         if self._starts:
-            local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))))
+            local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))), end)
         else:
             deadline = min(Deadline.after(budget), state.deadline)
             if not state.places_max_pods:  # starting over from the best packing adds nodes for unplaced pods
-                local.start_from(local.best, deadline.fraction(_PLACING_SHARE))
+                local.start_from(local.best, deadline.fraction(_PLACING_SHARE), end)
             # `bound` reads only the costs of the tiers above the one that it is asked for.
             lower_bounds = state.bound(PRICE, state.costs), state.bound(NEW_NODES_TIER, state.costs)
             has_exchanges_left = local.exchange_nodes(lower_bounds, deadline)
@@ -237,9 +261,10 @@ class BestRound(_PurchaseMethod):
     name = "round"
 
     def applies(self, tier: int) -> bool:
-        """Whether the best purchase may hold more pods."""
+        """Whether the best purchase may hold more pods, and there is time to solve rounds."""
         state = self.state
-        return tier < len(state.supply.level_tiers) and self._is_first_open(tier) and not state.best.proven
+        may_gain = tier < len(state.supply.level_tiers) and not state.best.proven
+        return may_gain and state.late_greedy is None and self._is_first_open(tier)
 
     def first_budget(self, tier: int) -> float:
         """Return the time for a round with a short search."""
@@ -284,6 +309,11 @@ class PricedPurchases(PricedSearch):
         """Whether the model has few enough nodes. `NEW_NODES_TIER` also waits until the price is closed."""
         state = self.state
         if state.local_search is None or (state.names[tier] == NEW_NODES_TIER and any(state.gaps()[:tier])):
+            return False
+        if (
+            state.late_greedy is not None
+            and state.options.time_limit < _RELAXATION_TRIALS * state.trial_seconds
+        ):
             return False
         return 0 < sum(state.max_nodes_within_price(self._max_price(tier)) or ()) <= _MAX_NODES_FOR_SALE
 

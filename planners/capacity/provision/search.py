@@ -8,12 +8,16 @@ The best purchase is always an *evaluation*: its round has a replayed plan, whic
 or the result of a search. Local search works on *packings*, which give each pod a node without a replay.
 
 `trial_seconds` is the measured time of one evaluation without a search.
+
+If kube-scheduler alone would take much of the time, the search is *hurried*: it does not wait for the
+autoscaler's evaluations, and only replays its own packings (`late_greedy`).
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from functools import partial
+from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
@@ -26,10 +30,12 @@ from ....solver.search.scheduler import schedule
 from ...interruption import Interruption
 from ...packing.priced_model import NEW_NODES_TIER
 from ...spare_core import prefetching
+from ...timetable import PlannerTimetable
 from ..joint_search import JointModel
 from ..second_opinion import schedule_and_challenge
 from .estimate import EXPANDERS, Estimator
 from .final_pass import polish
+from .late_greedy import LateGreedy
 from .master import PRICE
 from .methods import AggregateBounds, BestRound, PricedPurchases, PurchaseLocalSearch
 from .order import PurchaseLimits
@@ -59,6 +65,14 @@ _MAX_UNSTEERED_SHARE: Final = 0.15
 _MIN_UNSTEERED_SECONDS: Final = 1.0
 # The time that local search, and the first bound, may each take after the deadline.
 _EXTRA_SECONDS: Final = 2.0
+_TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
+# Steps as multiples of the time for indexing: a fixed part, and a further one if all pods were pending.
+_GREEDY_PER_INDEXING: Final = 0.8, 12.0  # an evaluation with kube-scheduler
+_HURRIED_TRIAL_PER_INDEXING: Final = 0.4, 2.5  # half of an evaluation with given bindings
+_ANSWER_PER_INDEXING: Final = 1.0, 1.0
+# The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
+_HURRIED_SECONDS: Final = 3.0
+_HURRIED_SHARE: Final = 0.15
 
 
 @dataclass
@@ -102,6 +116,7 @@ def search(
     begin: Callable[[str], None],
     *,
     steered: bool = False,
+    timetable: PlannerTimetable | None = None,
 ) -> PurchaseResult:
     """Find the best purchase.
 
@@ -113,6 +128,8 @@ def search(
         Called with each step's description.
     steered : bool
         Whether the pods will be steered to their nodes, so that no purchase for kube-scheduler is needed.
+    timetable : PlannerTimetable, optional
+        The clock of the whole run, which receives the estimates and the omitted steps.
 
     Raises
     ------
@@ -120,7 +137,12 @@ def search(
         If the groups' minimum sizes cost more, or cannot be bought.
     """
     limits = PurchaseLimits(provisioning.catalogue, budget)
-    if not provisioning.pending or not provisioning.catalogue.offers:
+    timetable = timetable or PlannerTimetable(inf)
+    sample = None
+    if provisioning.catalogue.offers and not all(pod.spec.node_name for pod in provisioning.snapshot.pods):
+        begin("one node of each group")
+        sample = sample_offers(provisioning)  # before `pending`, which then needs no index of its own
+    if sample is None or not provisioning.pending:
         best = provisioning.evaluate(limits.minimum, max(deadline.remaining, 1e-6))
         values, bounds = provisioning.tier_values(best), {}
         for k, tier in enumerate(values):
@@ -128,44 +150,81 @@ def search(
             source = Source.COUNTING if is_counted else Source.PURCHASE_MASTER
             bounds[tier.name] = Bound(tier.name, tier.value, source, tuple(t.cost for t in values[:k]))
         return PurchaseResult(best, bounds if best.proven else {})
-    begin("one node of each group")
-    supply = Supply(provisioning, sample_offers(provisioning), limits)
-    pods = supply.sample.problem.cluster.pods
-    provisioning.set_placeable_pods(pods[i].key for placeable in supply.sample.placeable for i in placeable)
-    autoscaler_purchases, autoscaler_packing, trial_seconds = _autoscaler_purchases(supply, deadline, begin)
-    # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
-    answer_seconds = trial_seconds / 2
-    unsteered_seconds = min(_UNSTEERED_EVALUATIONS * trial_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining)
-    reserve = 0 if steered else answer_seconds + unsteered_seconds
-    # The state builds its own `covering`, the greedy heuristic that adds nodes for unplaced pods, and its own
-    # `local_search`, which is None if the problem has no array model.
+    supply, pods = Supply(provisioning, sample, limits), sample.problem.cluster.pods
+    provisioning.set_placeable_pods(pods[i].key for placeable in sample.placeable for i in placeable)
+    timetable.indexing_seconds = timetable.elapsed
+
+    def seconds_for(factors: tuple[float, float]) -> float:
+        fixed, for_pending = factors
+        return (fixed + for_pending * supply.n_pods / len(pods)) * timetable.indexing_seconds
+
+    greedy_seconds = seconds_for(_GREEDY_PER_INDEXING)
+    is_hurried = greedy_seconds > max(_HURRIED_SECONDS, _HURRIED_SHARE * deadline.remaining)
+    timetable.expect(first_plan_seconds=greedy_seconds, output_seconds=seconds_for(_ANSWER_PER_INDEXING))
+    purchases, autoscaler_packing = _autoscaler_purchases(supply, deadline, begin)
+    if is_hurried:
+        trial_seconds, unsteered_seconds = seconds_for(_HURRIED_TRIAL_PER_INDEXING), 0.0
+        answer_seconds = timetable.output_seconds
+    else:
+        greedy_seconds = trial_seconds = _evaluate_in_turn(provisioning, [*purchases.values()], deadline)
+        # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
+        unsteered_seconds = min(
+            _UNSTEERED_EVALUATIONS * trial_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining
+        )
+        answer_seconds = max(trial_seconds / 2, timetable.output_seconds)
+    end = deadline if steered else deadline.reserving(answer_seconds)
+    evaluated = [provisioning.evaluations[c] for c in purchases.values() if c in provisioning.evaluations]
+    late_greedy = LateGreedy(provisioning, is_needed=not steered)
+    # The state builds its own `covering`, the greedy heuristic that adds nodes for unplaced pods, and its
+    # own `local_search`, which is None if the problem has no array model.
     state = PurchaseState(
-        supply.sample.problem,
-        replace(provisioning.options, time_limit=max(deadline.remaining - reserve, 1e-6)),
+        sample.problem,
+        replace(
+            provisioning.options, time_limit=max(end.remaining - (0 if steered else unsteered_seconds), 1e-6)
+        ),
         params=DEFAULT,
         progress=None,
         start=monotonic(),
         supply=supply,
-        best=min(autoscaler_purchases.values(), key=lambda evaluation: evaluation.objective),
+        best=min(evaluated, key=lambda each: each.objective)
+        if evaluated
+        else provisioning.unevaluated(limits.minimum),
         provisioning=provisioning,
         limits=limits,
         trial_seconds=trial_seconds,
         announce_step=begin,
+        end=end,
+        late_greedy=late_greedy if is_hurried else None,
     )
     unsteered = None
-    with Interruption() as interruption:
+    with late_greedy, Interruption() as interruption:
+        for counts in purchases.values() if is_hurried else ():
+            late_greedy.request(counts)
         _improve(state, autoscaler_packing)
-        if not (steered or state.interrupted):
+        if is_hurried and not state.interrupted:
+            begin("kube-scheduler on the purchases")
+            for evaluation in late_greedy.finish(end):
+                state.keep_unless_worse(evaluation)
+        elif not (steered or state.interrupted):
             polish(state)
-        if state.best.greedy_placed < state.best.placed_by_level and not (steered or state.interrupted):
+        is_greedy_worse = state.best.greedy and state.best.greedy_placed < state.best.placed_by_level
+        if is_greedy_worse and not (steered or state.interrupted):
             begin("a purchase for kube-scheduler")
-            unsteered_deadline = max(
-                deadline.reserving(answer_seconds), Deadline.after(_MIN_UNSTEERED_SECONDS)
-            )
+            unsteered_deadline = max(end, Deadline.after(_MIN_UNSTEERED_SECONDS))
             unsteered = UnsteeredSearch(
-                supply, state.covering, state.best, unsteered_deadline, trial_seconds
+                supply, state.covering, state.best, unsteered_deadline, greedy_seconds
             ).run()
     state.interrupted |= interruption.occurred
+    if not state.best.plan.stats.verified:  # still `unevaluated`
+        if state.interrupted:
+            raise KeyboardInterrupt
+        state.keep_unless_worse(provisioning.evaluate_bindings(limits.minimum, {}, end))
+    autoscaler_purchases = {
+        expander: baseline
+        for expander, counts in sorted(purchases.items())
+        if (baseline := provisioning.with_greedy_plan(counts))
+    }
+    _note_omissions(timetable, state, is_baseline_complete=len(autoscaler_purchases) == len(purchases))
     if unsteered is not None and unsteered.objective <= state.best.objective:
         # It is as good as the best purchase, so it replaces that one. `unsteered` has only kube-scheduler's
         # plan. The stored evaluation has the best plan found for the same purchase, which may be better.
@@ -203,12 +262,8 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
 
 def _autoscaler_purchases(
     supply: Supply, deadline: Deadline, begin: Callable[[str], None]
-) -> tuple[dict[Expander, PurchaseEvaluation], Packing, float]:
-    """Run the autoscaler's estimator with each expander.
-
-    Return each expander's purchase with kube-scheduler's plan, the estimator's best packing, and
-    `trial_seconds`: the longest time that one of these evaluations took.
-    """
+) -> tuple[dict[Expander, Counts], Packing]:
+    """Run the autoscaler's estimator; return each expander's purchase, best first, and the best packing."""
     provisioning = supply.provisioning
 
     def estimate(expander: Expander) -> Packing:
@@ -229,16 +284,30 @@ def _autoscaler_purchases(
         for expander, packing in sorted(packings.items(), key=lambda item: supply.costs(item[1]))
         if len(packing.offers) <= len(best.offers) + _MAX_EXTRA_BASELINE_NODES
     }
+    return purchases, best
+
+
+def _evaluate_in_turn(
+    provisioning: ProvisioningProblem, purchases: list[Counts], deadline: Deadline
+) -> float:
+    """Run kube-scheduler on some purchases until one is slow; return the longest time that one took."""
     trial_seconds = 0.0
-    for counts in purchases.values():
+    for counts in purchases:
         start = monotonic()
-        provisioning.evaluate_greedy(counts, likely_next=[*purchases.values()][-1])
+        provisioning.evaluate_greedy(counts, likely_next=purchases[-1])
         trial_seconds = max(trial_seconds, monotonic() - start)
         if _was_slow(start, deadline):
             break
-    known = provisioning.evaluations
-    evaluated = {expander: known[counts] for expander, counts in sorted(purchases.items()) if counts in known}
-    return evaluated, best, trial_seconds
+    return trial_seconds
+
+
+def _note_omissions(timetable: PlannerTimetable, state: PurchaseState, *, is_baseline_complete: bool) -> None:
+    if not is_baseline_complete:
+        timetable.omit("evaluate every Cluster Autoscaler estimate")
+    if state.best.greedy is None:
+        timetable.omit("compare the plan with kube-scheduler's on the same nodes")
+    if state.late_greedy is not None and state.best.plan.scheduler != "greedy":
+        timetable.omit("apply the pods' preferences")
 
 
 def _was_slow(start: float, deadline: Deadline) -> bool:
@@ -248,10 +317,19 @@ def _was_slow(start: float, deadline: Deadline) -> bool:
 def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
     """Run the methods. Then, even after the deadline, buy nodes for pending pods that some offer accepts."""
     starts = [autoscaler_packing]
-    schedule_and_challenge(state, methods(state, starts))
+    all_methods = methods(state, starts)
+    if (late_greedy := state.late_greedy) is not None:
+
+        def take_greedy() -> None:
+            for evaluation in late_greedy.poll():
+                state.keep_unless_worse(evaluation)
+
+        state.update_deadline, state.is_core_lent = take_greedy, lambda: late_greedy.is_running
+    schedule_and_challenge(state, all_methods)
+    bounds = [method for method in all_methods if isinstance(method, AggregateBounds)]
     if state.deadline.expired and not (state.tally(AggregateBounds.name).turns or state.interrupted):
         with state.until(Deadline.after(_EXTRA_SECONDS)):
-            schedule(state, [AggregateBounds(state, [])], 1)
+            schedule(state, bounds, 1)
     # `AggregateBounds` pushes onto `starts`, and `PurchaseLocalSearch` pops each packing that it tries. The
     # autoscaler's is at the bottom of the stack, so it is untried if any is left.
     is_autoscaler_packing_untried = bool(starts)
@@ -262,8 +340,10 @@ def _improve(state: PurchaseState, autoscaler_packing: Packing) -> None:
     # Each of these steps may place the remaining pods, so the condition is checked again.
     if not state.places_max_pods:
         state.top_up(state.best)  # add nodes greedily for the pods that are still pending
-    if not state.places_max_pods and not state.interrupted:
+    if not state.places_max_pods and not state.interrupted and state.has_time_for(_TRIALS_FOR_SUPPORTERS):
         _place_with_supporters(state)
+    for method in () if state.interrupted else bounds:
+        method.ensure_price_bound()
 
 
 def _place_with_supporters(state: PurchaseState) -> None:

@@ -20,11 +20,12 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ....solver.deadline import monotonic, uninterrupted
+from ....solver.deadline import NEVER, Deadline, monotonic, uninterrupted
 from ....solver.kernel import search as search_kernel
 from ....solver.plans.objective import ObjectiveVector
 from ...packing.exclusion import pod_limits
 from ...packing.priced_model import has_array_model
+from ...timetable import at_least_quick
 from ..joint_search import BuyingState
 from .count_limits import CountLimits
 from .covering import Covering
@@ -40,6 +41,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Ints
     from ....framework.state.state import State
     from ....solver.plans.outcome import Outcome
+    from .late_greedy import LateGreedy
     from .supply import Packing, Supply
     from .trial import Counts, PurchaseEvaluation
 
@@ -48,6 +50,9 @@ if TYPE_CHECKING:
 _EVALUATION_INTERVAL: Final = 6
 # The least time for the search of a round.
 _ROUND_SECONDS: Final = 0.3
+# Multiples of `trial_seconds`: for evaluating a packing, and for that after asking the filters about offers.
+_TRIALS_PER_CANDIDATE: Final = 2
+_TRIALS_PER_TOP_UP: Final = 3
 
 
 @dataclass(kw_only=True)
@@ -67,10 +72,17 @@ class PurchaseState(BuyingState):
         The greedy heuristic that chooses further nodes for unplaced pods.
     local_search : PurchaseSearch or None
         Holds the candidate; None if the problem has no array model.
+    end : Deadline
+        When the last evaluation should end. The methods stop earlier.
+    late_greedy : LateGreedy or None
+        Set if the search is *hurried*: there is no time to solve rounds, so an evaluation only replays its
+        bindings, and kube-scheduler runs beside the search.
     """
 
     supply: Supply
     best: PurchaseEvaluation
+    end: Deadline = NEVER
+    late_greedy: LateGreedy | None = None
     _evaluated_packing: Packing | None = field(default=None, init=False)
 
     def __post_init__(self) -> None:
@@ -85,6 +97,8 @@ class PurchaseState(BuyingState):
             self.local_search = PurchaseSearch(
                 self.supply, self.covering, self.packing(), search_kernel.run_task
             )
+        if self.late_greedy is not None:
+            self._reserve_time_for_evaluation()  # there may be no plan without one
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
         """Return the tiers of `best`, for `update_incumbent`. The arguments are ignored."""
@@ -178,16 +192,25 @@ class PurchaseState(BuyingState):
         search, in addition to `trial_seconds`.
         """
         with uninterrupted():  # the search's deadline must not abort it; Ctrl-C still does
-            evaluation = self.provisioning.evaluate(
-                counts, max(seconds, _ROUND_SECONDS) + self.trial_seconds, hint
-            )
+            if self.late_greedy is None or hint is None:
+                seconds = max(seconds, _ROUND_SECONDS) + self.trial_seconds
+                evaluation = self.provisioning.evaluate(counts, seconds, hint)
+            else:
+                self.late_greedy.request(counts)
+                evaluation = self.provisioning.evaluate_bindings(counts, hint, at_least_quick(self.end))
         self.keep_unless_worse(evaluation)
         return evaluation
+
+    def has_time_for(self, n_trials: float) -> bool:
+        """Whether some multiple of `trial_seconds` is left until the `end`, or is negligible."""
+        return n_trials * self.trial_seconds <= at_least_quick(self.end).remaining
 
     def top_up(self, evaluation: PurchaseEvaluation) -> None:
         """Buy nodes for the pods that a plan leaves pending, while the filters accept them on some offer."""
         supply = self.supply
         while evaluation.placed_by_level != supply.provisioning.max_placed and not self.interrupted:
+            if not self.has_time_for(_TRIALS_PER_TOP_UP):
+                return
             unplaced = supply.unplaced_by_class(self._packing_of(evaluation))
             # Check by capacity alone first, because `accepting_offers` runs the filters, which is slow.
             if not self.covering.additional_nodes(evaluation.counts, unplaced):
@@ -207,7 +230,7 @@ class PurchaseState(BuyingState):
         supply = self.supply
         trimmed = supply.without_empty_nodes(self._packing_of(evaluation))
         counts = supply.counts(trimmed.offers)
-        if counts == evaluation.counts:
+        if counts == evaluation.counts or not self.has_time_for(_TRIALS_PER_CANDIDATE):
             return evaluation
         smaller = self.try_purchase(counts, hint=supply.node_name_by_pod(trimmed))
         return smaller if smaller.placed_by_level >= evaluation.placed_by_level else evaluation
@@ -244,7 +267,7 @@ class PurchaseState(BuyingState):
         The time stays reserved after the present candidate is evaluated, since any later turn, even the last,
         may find another.
         """
-        self.deadline = self._final_deadline.reserving(2 * self.trial_seconds)
+        self.deadline = self._final_deadline.reserving(_TRIALS_PER_CANDIDATE * self.trial_seconds)
 
     def commit_candidate(self) -> None:
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""

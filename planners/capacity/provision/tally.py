@@ -202,12 +202,18 @@ class FirstFitPacker:
                 self._place_pod(self._class_of[i], chosen, self._free[chosen])
         unplaced = self._sorted([i for i in self._pending if cluster.pods[i].key not in placed], purchase)
         for c, run in groupby(unplaced.tolist(), self._class_of.__getitem__):
+            demand = self._demand[c]
+            candidates = np.flatnonzero(allowed[c])
+            for row in np.flatnonzero(demand > 0):
+                candidates = candidates[free[candidates, row] >= demand[row]]
+            fitting = candidates.tolist()
             for i in run:
-                fitting = np.flatnonzero(allowed[c] & (free >= self._demand[c]).all(axis=1)).tolist()
                 if (k := next((k for k in fitting if self._admits(c, nodes[k])), None)) is None:
                     break
                 self._place_pod(c, nodes[k], free[k])
                 placements[cluster.pods[i].key] = nodes[k]
+                if (free[k] < demand).any():
+                    fitting.remove(k)
         self._pending = [i for i in self._pending if cluster.pods[i].key not in placements]
         return placements, [cluster.pods[i].key for i in self._pending]
 

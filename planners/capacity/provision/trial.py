@@ -15,16 +15,23 @@ from typing import TYPE_CHECKING, Final
 
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
+from ....framework.rules.supported import require_supported
 from ....framework.state.moves import Bind
 from ....models import tiers
+from ....models.checkpoints import checkpoint
 from ....models.inputs.changes import names_of_new_nodes
 from ....models.lifecycle.daemons import is_daemon, is_mirror, target_node
 from ....models.lifecycle.owners import owner_key
+from ....models.memory import collection_paused
+from ....models.plan import Plan, Stats
 from ....models.progress import ignore_progress
 from ....solver.api import solve_both, solve_greedy_round
 from ....solver.ordering.decoding import apply_and_fill, salvage
 from ....solver.ordering.deferring import apply_with_retries
-from ....solver.plans.objective import TierValue
+from ....solver.plans.document import build_plan
+from ....solver.plans.objective import TierValue, evaluate_outcome
+from ....solver.plans.replay import replay
+from ....solver.plans.trivial_bounds import counted_bounds
 from ...comparison.what_if import with_daemons_and_budgets
 from ...packing.priced_model import NEW_NODES_TIER
 from ...spare_core import is_worth_forking, prefetching
@@ -35,14 +42,15 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.inputs.changes import ChangedCluster, ChangeSet
     from ....models.inputs.purchases import Catalogue
-    from ....models.plan import Plan
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
+    from ....solver.deadline import Deadline
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import Outcome
 
 # Only the latest purchases keep their node objects.
 _CACHED_CLUSTERS: Final = 4
+_CYCLE_WORK: Final = 16  # the units that one scheduling cycle reports to `checkpoint`
 
 ApplyChanges = Callable[["Snapshot", "ChangeSet"], "ChangedCluster"]
 
@@ -63,8 +71,8 @@ class PurchaseEvaluation:
         Pods of each level that the plan places.
     proven : bool
         Whether no plan of that cluster places more, level by level.
-    greedy, greedy_placed : Plan, tuple of int
-        kube-scheduler's plan after the same purchase, and its pods of each level.
+    greedy, greedy_placed : Plan or None, tuple of int
+        kube-scheduler's plan after the same purchase, and its pods of each level; empty if it has not run.
     """
 
     counts: Counts
@@ -72,12 +80,13 @@ class PurchaseEvaluation:
     placed_by_level: Counts
     proven: bool
     plan: Plan
-    greedy: Plan
+    greedy: Plan | None
     greedy_placed: Counts
 
     @property
     def with_greedy_plan(self) -> PurchaseEvaluation:
         """The same purchase, with kube-scheduler's plan."""
+        assert self.greedy is not None
         return replace(self, plan=self.greedy, placed_by_level=self.greedy_placed, proven=False)
 
     @property
@@ -276,9 +285,44 @@ class ProvisioningProblem:
         )
         # This round's time limit is not the user's, so its overrun is not worth a note.
         notes = tuple(note for note in plan.notes if not note.startswith("the time limit of"))
-        evaluation = self._evaluation(counts, plan.model_copy(update={"notes": notes}), greedy)
-        self.evaluations[counts] = min(evaluation, previous or evaluation, key=lambda trial: trial.objective)
-        return self.evaluations[counts]
+        return self.record(self._evaluation(counts, plan.model_copy(update={"notes": notes}), greedy))
+
+    def evaluate_bindings(
+        self, counts: Counts, nodes: Mapping[str, str], end: Deadline
+    ) -> PurchaseEvaluation:
+        """Evaluate a purchase with given bindings, as far as they are valid, without search or greedy.
+
+        The pods that stay pending are diagnosed until `end`.
+        """
+        expanded, prefer = self.expanded(counts), self.options.prefer
+        cluster = self.cluster_of(replace(expanded, snapshot=self.options.applied_to(expanded.snapshot)))
+        require_supported(cluster)
+        with collection_paused():
+            outcome = _admissible_part(cluster, nodes)
+            value, stats = evaluate_outcome(cluster, outcome, prefer), Stats(verified=True, admissible=True)
+            bounds = counted_bounds(cluster, value.by_name())
+            plan = build_plan(cluster, outcome, value, bounds, "optimal", stats, end)
+            replay(cluster, plan, prefer, self._listener)
+        return self.record(self._evaluation(counts, plan, None))
+
+    def unevaluated(self, counts: Counts) -> PurchaseEvaluation:
+        """Return a purchase on which no pod is placed. Its plan only stands in until a real one is built."""
+        plan = Plan(instance="", scheduler="given", status="FEASIBLE", tiers=(), stats=Stats())
+        return replace(self._evaluation(counts, plan, None), proven=False)
+
+    def record(self, evaluation: PurchaseEvaluation) -> PurchaseEvaluation:
+        """Merge an evaluation with any earlier one of its purchase, and return the result."""
+        both = evaluation, self.evaluations.get(evaluation.counts, evaluation)
+        best = min(both, key=lambda each: each.objective)
+        if best.greedy is None and (other := next((each for each in both if each.greedy), None)):
+            best = replace(best, greedy=other.greedy, greedy_placed=other.greedy_placed)
+        self.evaluations[best.counts] = best
+        return best
+
+    def with_greedy_plan(self, counts: Counts) -> PurchaseEvaluation | None:
+        """Return a purchase with kube-scheduler's plan, if that is known."""
+        evaluation = self.evaluations.get(counts)
+        return evaluation.with_greedy_plan if evaluation and evaluation.greedy else None
 
     @property
     def has_spare_core(self) -> bool:
@@ -290,21 +334,27 @@ class ProvisioningProblem:
 
         Meanwhile, a spare core adds the purchase `likely_next` to `evaluations`.
         """
-        if counts not in self.evaluations:
+        if self.with_greedy_plan(counts) is None:
             other = likely_next or counts
             forked = other != counts and other not in self.evaluations and self.has_spare_core
-            with prefetching(partial(self._run_greedy, other, ignore_progress), forked=forked) as prefetch:
-                self.evaluations[counts] = self._run_greedy(counts, self._listener)
-                if forked and not self.evaluations[counts].plan.stats.interrupted:
-                    self.evaluations[other] = prefetch.result()
+            with prefetching(partial(self.run_greedy, other, ignore_progress), forked=forked) as prefetch:
+                evaluation = self.record(self.run_greedy(counts, self._listener))
+                if forked and not evaluation.plan.stats.interrupted:
+                    self.record(prefetch.result())
         return self.evaluations[counts]
 
-    def _run_greedy(self, counts: Counts, listener: ProgressListener) -> PurchaseEvaluation:
+    def run_greedy(self, counts: Counts, listener: ProgressListener) -> PurchaseEvaluation:
+        """Return a purchase with kube-scheduler's plan, without recording it."""
+
+        def watch(phase: str, done: int = 0, total: int = 0) -> None:
+            listener(phase, done, total)
+            checkpoint(_CYCLE_WORK)
+
         snapshot = self.expanded(counts).snapshot
-        plan = solve_greedy_round(snapshot, self.options.prefer, watch=listener, like=self._last).plan
+        plan = solve_greedy_round(snapshot, self.options.prefer, watch=watch, like=self._last).plan
         return self._evaluation(counts, plan, plan)
 
-    def _evaluation(self, counts: Counts, plan: Plan, greedy: Plan) -> PurchaseEvaluation:
+    def _evaluation(self, counts: Counts, plan: Plan, greedy: Plan | None) -> PurchaseEvaluation:
         return PurchaseEvaluation(
             counts=counts,
             price=self.catalogue.price(counts),
@@ -312,7 +362,7 @@ class ProvisioningProblem:
             proven=self._proven(plan),
             plan=plan,
             greedy=greedy,
-            greedy_placed=self._by_level(greedy.placed()),
+            greedy_placed=self._by_level(greedy.placed()) if greedy else (),
         )
 
     def _proven(self, plan: Plan) -> bool:

@@ -1,0 +1,88 @@
+"""Provisioning on a round that is too large to wait for kube-scheduler."""
+
+import sys
+from dataclasses import replace
+from itertools import count
+
+import numpy as np
+import pytest
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, pod
+from support.generators.purchases import best_objective, tiny_purchase
+from support.sweeps import seeds
+
+from kubestow.instances.node_groups.file import read_catalogue
+from kubestow.instances.what_if.apply import apply_changes
+from kubestow.planners import spare_core
+from kubestow.planners.capacity.provision import search, trial
+from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.capacity.provision.covering import Covering
+from kubestow.planners.capacity.provision.late_greedy import LateGreedy
+from kubestow.planners.capacity.provision.order import PurchaseLimits
+from kubestow.planners.capacity.provision.sample import sample_offers
+from kubestow.reports.changes.provision import provision_report
+from kubestow.reports.terminal.output import console
+from kubestow.solver.deadline import Deadline
+
+PODS = cluster(pod("p").label(app="x").req(cpu="1").times(5))
+
+
+def catalogue(**limits):
+    group = {"name": "small", "price": 1, "template": {"allocatable": {"cpu": "2"}}, **limits}
+    return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
+
+
+@pytest.fixture(autouse=True)
+def hurried(monkeypatch):
+    monkeypatch.setattr(search, "_HURRIED_SECONDS", -1)
+    monkeypatch.setattr(search, "_HURRIED_SHARE", -1)
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+
+
+@pytest.mark.parametrize("workers", [1, 2] if sys.platform == "linux" else [1])
+def test_baseline_and_kube_scheduler_arrive_if_there_is_time(workers):
+    answer = provision(PODS, catalogue(), apply_changes, options=replace(OPTIONS, workers=workers))
+    assert (answer.status, answer.purchase.nodes, answer.greedy_scheduled) == ("OPTIMAL", 3, 5)
+    assert [each.purchase.nodes for each in answer.heuristics] == [3, 3]
+    assert not answer.needs_steering
+
+
+def test_answer_says_that_kube_scheduler_did_not_run(monkeypatch, capsys):
+    finish = LateGreedy.finish
+    monkeypatch.setattr(LateGreedy, "finish", lambda self, _: finish(self, Deadline(-1)))
+    monkeypatch.setattr(trial, "solve_greedy_round", pytest.fail)
+    answer = provision(PODS, catalogue(), apply_changes, options=OPTIONS)
+    assert (answer.purchase.nodes, answer.purchase.scheduled, answer.plan.stats.verified) == (3, 5, True)
+    assert (answer.heuristics, answer.greedy_scheduled, answer.needs_steering) == ((), None, True)
+    assert "no time to evaluate every Cluster Autoscaler estimate, or to compare the plan" in answer.notes[0]
+    console(sys.stdout).print(provision_report(answer), soft_wrap=True)
+    assert "no time to try kube-scheduler" in " ".join(capsys.readouterr().out.split())
+
+
+def test_plan_is_built_even_if_nothing_can_be_bought(monkeypatch):
+    monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
+    answer = provision(PODS, catalogue(max=0), apply_changes, options=OPTIONS)
+    assert answer.plan.stats.verified
+    assert len(answer.plan.unschedulable) == len(answer.waiting) == 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(12, 120))
+def test_bounds_are_true_and_the_plan_is_no_worse_than_the_baseline(seed):
+    round_ = next(r for r in map(tiny_purchase, count(1000 * seed)) if best_objective(r) is not None)
+    problem = trial.ProvisioningProblem(round_.snapshot, round_.catalogue, OPTIONS, apply_changes)
+    result = search.search(problem, round_.budget, Deadline.after(OPTIONS.time_limit), lambda _: None)
+    assert best_objective(round_) <= result.best.objective
+    assert all(result.best.objective <= each.objective for each in result.autoscaler_purchases.values())
+    is_proven = all(result.bounds[tier.name].value == tier.value for tier in problem.tier_values(result.best))
+    assert not is_proven or result.best.objective == best_objective(round_)
+
+
+def test_covering_gives_up_on_all_classes_of_a_full_group_at_once(monkeypatch):
+    snapshot = cluster(*(pod(f"p{n}").req(cpu=f"{1100 + n}m") for n in range(20)))
+    problem = trial.ProvisioningProblem(snapshot, catalogue(max=1), OPTIONS, apply_changes)
+    covering = Covering(sample_offers(problem), PurchaseLimits(problem.catalogue, None))
+    calls, fill = [], Covering._fill  # noqa: SLF001
+    monkeypatch.setattr(Covering, "_fill", lambda *args: calls.append(1) or fill(*args))
+    assert covering.additional_nodes((0,), np.ones(20, dtype=np.int64)) == [0]
+    assert len(calls) == 2
