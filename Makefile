@@ -138,7 +138,7 @@ plugins: $(STAMP) ## bring the table of plugins in docs/reference/plugins.md up 
 families: $(STAMP) ## bring the generator parameters in docs/reference/generators.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.docs.family_table --write
 
-release-tables: $(STAMP) ## bring the tables of docs/releases.md up to date
+release-tables: $(STAMP) ## bring the tables of docs/reference/release-tables.md up to date
 	PYTHONPATH=tests $(BIN)/python -m support.docs.release_tables --write
 
 roles: $(STAMP) ## bring the ClusterRoles in docs/ up to date

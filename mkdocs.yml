@@ -99,10 +99,13 @@ nav:
       - reference/commands.md
       - reference/python.md
       - reference/plugin-inputs.md
+      - reference/workload-kind-fields.md
+      - reference/scenario-format.md
       - reference/formats.md
       - reference/certificate-format.md
       - reference/schemas.md
       - releases.md
+      - reference/release-tables.md
       - reference/support.md
       - reference/plugins.md
       - reference/groups.md

@@ -1,4 +1,4 @@
-"""docs/workload-kinds.md matches the code."""
+"""docs/reference/workload-kind-fields.md matches the code."""
 
 import re
 
@@ -7,7 +7,8 @@ from support.paths import ROOT
 
 from kubestow.models.kubernetes.workload_kinds import PodSetPaths, WorkloadKindSpec
 
-SPEC, _, POD_SETS = (ROOT / "docs/workload-kinds.md").read_text(encoding="utf-8").partition("### Pod sets")
+PAGE = (ROOT / "docs/reference/workload-kind-fields.md").read_text(encoding="utf-8")
+SPEC, _, POD_SETS = PAGE.partition("## Pod sets")
 
 
 @pytest.mark.parametrize(

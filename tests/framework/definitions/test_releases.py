@@ -1,4 +1,4 @@
-"""Release definitions are consistent with each other and with docs/releases.md."""
+"""Release definitions are consistent with each other and with docs/reference/release-tables.md."""
 
 from dataclasses import fields
 

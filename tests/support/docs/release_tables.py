@@ -1,4 +1,4 @@
-"""The tables of docs/releases.md: generated from the code's release definitions.
+"""The tables of docs/reference/release-tables.md: generated from the code's release definitions.
 
 To update them:
 
@@ -12,7 +12,7 @@ from kubestow.models.kubernetes.features import KNOWN_GATES
 from support.docs.marked_page import replace_between_marks, run_generator
 from support.paths import ROOT
 
-PAGE = ROOT / "docs" / "releases.md"
+PAGE = ROOT / "docs" / "reference" / "release-tables.md"
 MARK = "releases"
 
 RULES = {
