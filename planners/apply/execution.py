@@ -53,7 +53,7 @@ MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 
 _NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
 # The share of the time for output in which the caller adds conditions and prints the answer.
-_PRINTING_SHARE: Final = 0.4
+_PRINTING_SHARE: Final = 0.6
 
 
 def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:

@@ -240,11 +240,16 @@ class _Proposals:
         zones, offers, stock = self._search.zones, self._offers, self.layout.max_openable.copy()
         capacity, prices = self._model.capacity[offers], self._prices[offers]
         exchange = Exchange(closing=[], opening=[])
-        for position in self._closable.tolist():
+        # Offers are mostly of a few types, which rule out most nodes at once.
+        nodes, load = self.layout.nodes[self._closable], self._load[self._closable]
+        may_fit = np.zeros(len(nodes), dtype=np.bool_)
+        for price, zone, *amounts in set(
+            map(tuple, np.column_stack((prices, zones[offers], capacity)).tolist())
+        ):
+            may_fit |= (price < self._prices[nodes]) & (zone == zones[nodes]) & (load <= amounts).all(axis=1)
+        for position in self._closable[may_fit].tolist():
             node = self.layout.nodes[position]
             suitable = prices < self._prices[node]
-            if not suitable.any():
-                continue
             suitable &= (stock[offers] > 0) & (zones[offers] == zones[node])
             suitable &= (capacity >= self._load[position]).all(axis=1)
             if suitable.any():

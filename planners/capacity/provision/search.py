@@ -68,8 +68,8 @@ _EXTRA_SECONDS: Final = 2.0
 _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
 # Steps as multiples of the time for indexing: a fixed part, and a further one if all pods were pending.
 _GREEDY_PER_INDEXING: Final = 0.8, 12.0  # an evaluation with kube-scheduler
-_HURRIED_TRIAL_PER_INDEXING: Final = 0.4, 2.5  # half of an evaluation with given bindings
-_ANSWER_PER_INDEXING: Final = 1.0, 1.0
+_HURRIED_TRIAL_PER_INDEXING: Final = 0.5, 2.7  # half of an evaluation with given bindings
+_ANSWER_PER_INDEXING: Final = 1.2, 1.0
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
 _HURRIED_SHARE: Final = 0.15

@@ -93,6 +93,16 @@ class _Insertion(NamedTuple):
     extra_moves: int
 
 
+# `_close_most` tries every pod with these settings. It then repeats `_MAKING_WAY` for a share of its time.
+_FIRST_SWEEPS: Final = _Insertion(1, extra_moves=0), _Insertion(_PATIENCE // 8, extra_moves=0)
+_MAKING_WAY: Final = _Insertion(_PATIENCE, extra_moves=2)
+_MAKING_WAY_SHARE: Final = 0.7
+# It then reopens a node for so many leftover pods, mostly their own, until that fails many times in a row.
+_PODS_PER_REOPENING: Final = 64
+_OWN_NODE_SHARE: Final = 0.7
+_MAX_REOPENINGS: Final = 16
+
+
 class _EvictionLimits:
     """The retry limits of Jobs and the quotas, of which moving a pod uses some amount."""
 
@@ -248,21 +258,52 @@ class MoveLocalSearch(NodeExchange):
         self._in_use[nodes] = False
         placement.assign(np.where(np.isin(before.nodes, nodes), OUT, before.nodes))
         for rank, max_absent in enumerate(before.n_absent_by_rank):
-            patiences = [1, _PATIENCE // 8, _PATIENCE]
-            while placement.n_absent_by_rank[rank] > max_absent and not deadline.expired:
-                pods = self._absent_pods(rank)
-                pods = pods[before.nodes[pods] != OUT]
-                pods = pods[np.argsort(-placement.size[pods], kind="stable")]
-                if not patiences:
-                    closed = before.nodes[pods][~self._in_use[before.nodes[pods]]]
-                    self._in_use[closed[: 1 + len(closed) // _PATIENCE]] = True
-                    patiences = [_PATIENCE // 8] if len(closed) else []
-                if not (patiences and len(pods)):
-                    break
-                placement.insert_each(
-                    pods, max_absent=max_absent, patience=patiences.pop(0), deadline=deadline
-                )
+            for insertion in _FIRST_SWEEPS:
+                self._sweep(rank, before, insertion, deadline)
+            # Pods that could stay may have to make way, as in a zone that only some of the others can leave.
+            making_way = deadline.fraction(_MAKING_WAY_SHARE)
+            while self._sweep(rank, before, _MAKING_WAY, making_way):
+                pass
+            n_failures = 0
+            while placement.n_absent_by_rank[rank] > max_absent and n_failures < _MAX_REOPENINGS:
+                pods = self._displaced_pods(rank, before)
+                opened = self._reopen_for(pods[: 1 + len(pods) // _PODS_PER_REOPENING], before.nodes, nodes)
+                n_failures = 0 if self._sweep(rank, before, _FIRST_SWEEPS[1], deadline) else n_failures + 1
+                self._in_use[opened] = np.isin(opened, placement.node)
         return self._keep_or_restore(before)
+
+    def _displaced_pods(self, rank: int, before: _Checkpoint) -> Ints:
+        """Return the absent pods of a rank that had a node `before`, the largest first."""
+        pods = self._absent_pods(rank)
+        pods = pods[before.nodes[pods] != OUT]
+        return np.asarray(pods[np.argsort(-self.placement.size[pods], kind="stable")])
+
+    def _sweep(self, rank: int, before: _Checkpoint, insertion: _Insertion, deadline: Deadline) -> bool:
+        """Try once to insert each displaced pod of a rank; return whether any entered."""
+        placement, max_absent = self.placement, before.n_absent_by_rank[rank]
+        pods, n_absent = self._displaced_pods(rank, before), placement.n_absent_by_rank[rank]
+        if n_absent <= max_absent or not len(pods):
+            return False
+        nodes = placement.node.copy()
+        patience, extra_moves = insertion
+        placement.insert_each(
+            pods, max_absent=max_absent, patience=patience, extra_moves=extra_moves, deadline=deadline
+        )
+        if extra_moves and not self._within_limits(self._in_use, placement.moved):
+            placement.assign(nodes)
+        return placement.n_absent_by_rank[rank] < n_absent
+
+    def _reopen_for(self, pods: Ints, earlier_nodes: Ints, among: Sequence[int]) -> Ints:
+        """Reopen a node for each pod, and return them: its earlier one, or any that accepts it."""
+        candidates, opened = np.array(among, dtype=np.int64), []
+        for node, cls in zip(earlier_nodes[pods], self.placement.pod_class[pods], strict=True):
+            closed = candidates[~self._in_use[candidates] & self.placement.allowed[cls][candidates]]
+            # Topology spread may send the pod to another zone, so its own node can be useless.
+            takes_own = not self._in_use[node] and (not len(closed) or self.random.random() < _OWN_NODE_SHARE)
+            if takes_own or len(closed):
+                opened.append(node if takes_own else self.random.choice(closed))
+                self._in_use[opened[-1]] = True
+        return np.array(opened, dtype=np.int64)
 
     def _close_in_batches(self, nodes: Sequence[int], deadline: Deadline) -> None:
         """Close some nodes at once. If their pods do not all fit elsewhere, try each half of them."""

@@ -192,12 +192,14 @@ class Placement:
                 return  # the patience is for all pods together; the caller may try again with more
             pods = pods[n_tried:]
 
-    def insert_each(self, pods: Ints, *, max_absent: int, patience: int, deadline: Deadline) -> None:
-        """Like `insert` without extra moves, but each pod has its own patience, so none blocks the rest."""
+    def insert_each(
+        self, pods: Ints, *, max_absent: int, patience: int, extra_moves: int, deadline: Deadline
+    ) -> None:
+        """Like `insert`, but each pod has its own patience, so none blocks the rest."""
         state = self._state
         tier = _tier_of_rank(int(self.rank[pods[0]]))
         state.lower_bound[tier] = max_absent
-        state.scalars[EXTRA_MOVES] = int(tier == _RUNNING_TIER)
+        state.scalars[EXTRA_MOVES] = extra_moves + (tier == _RUNNING_TIER)
         patience, steps = self._capped(patience), self._capped(_STEPS_PER_CALL)
         while len(pods) and state.cost[tier] > max_absent and not deadline.expired:
             pods = pods[self._run(search.INSERT, pods, tier=tier, patience=patience, limit=steps) :]

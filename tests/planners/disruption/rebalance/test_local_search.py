@@ -10,6 +10,7 @@ from support.generators.moves import moves_round
 from support.sweeps import few_or_all
 
 from kubestow.encoders.build import build_problem
+from kubestow.models.kubernetes.node import ZONE
 from kubestow.planners.disruption.rebalance.decoding import replay_error
 from kubestow.planners.disruption.rebalance.local_method import LocalMoves
 from kubestow.planners.disruption.rebalance.local_search import MoveLocalSearch
@@ -204,3 +205,14 @@ def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
     # The third pod of 6 CPUs fits on neither of the first two nodes.
     assert local._close_most([2, 3, 4], NEVER)  # noqa: SLF001
     assert local.placement.may_receive_pods.tolist() == [True, True, True, False, False]
+
+
+def test_first_placement_moves_a_pod_that_could_stay_out_of_a_needed_zone():
+    nodes = node("a1", zone="a", cpu="2"), node("a2", zone="a", cpu="2"), node("b", zone="b", cpu="2")
+    tied = pod("tied").owned().req(cpu="2").select({ZONE: "a"}).on("a2")
+    snapshot = cluster(*nodes, pod("free").owned().req(cpu="2").on("a1"), tied)
+    round_ = move_round(snapshot, MoveRequest(goal="free-nodes"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    assert local._close_most([1], NEVER)  # noqa: SLF001
+    assert (local.placement.may_receive_pods.tolist(), local.placement.n_moves) == ([True, False, True], 2)
