@@ -64,7 +64,8 @@ class PlannerTimetable:
 
     def expect(self, *, first_plan_seconds: float, output_seconds: float) -> None:
         """Record how long the search needs for a first plan, and the steps after it; warn if that is late."""
-        self.output_seconds = output_seconds
+        # With too little time, the plan is small, and so is its output.
+        self.output_seconds = min(output_seconds, max(self.time_limit - self.elapsed, 0) / 2)
         needed_seconds = self.elapsed + first_plan_seconds + output_seconds
         if needed_seconds > max(self.time_limit, _LATE_SECONDS) and not is_metering():
             self._notice.show(needed_seconds)
