@@ -54,6 +54,8 @@ MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 _NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
 # The share of the time for output in which the caller adds conditions and prints the answer.
 _PRINTING_SHARE: Final = 0.6
+# A plan with at most this many bindings is simulated even if the time limit has passed.
+_MAX_QUICK_BINDINGS: Final = 1_000
 
 
 def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
@@ -81,7 +83,10 @@ def execution_in_time(
     If kube-scheduler cannot be simulated in time, the pods are steered, by gates.
     """
     deadline = timetable.end.reserving(_PRINTING_SHARE * timetable.output_seconds)
-    forked = is_worth_forking(options, len(answer.optimal.moves))
+    n_bindings = len(answer.optimal.moves) + len(answer.optimal.bindings)
+    if n_bindings <= _MAX_QUICK_BINDINGS:
+        deadline = at_least_quick(deadline)
+    forked = is_worth_forking(options, n_bindings)
     with collection_paused():
         return _build_execution(answer, snapshot, planned, deadline, forked=forked)
 
@@ -144,7 +149,7 @@ def _build_execution(
 
     def simulate() -> str:
         """Simulate kube-scheduler once, without steering; return how it misses the plan, if it does."""
-        with suppress(OutOfTime), at_least_quick(deadline).enforced():
+        with suppress(OutOfTime), deadline.enforced():
             return describe_deviation(move_cluster, changes, cordoned_from_start, exact=exact)
         return _NOT_SIMULATED
 
@@ -161,7 +166,7 @@ def _build_execution(
         related = related_workloads(cluster, workload_by_pod)
         blocked = tuple(blocked_bindings(move_cluster, changes))
         cordons_suffice = False
-        with suppress(OutOfTime), at_least_quick(deadline).enforced():
+        with suppress(OutOfTime), deadline.enforced():
             cordons_suffice = _cordons_suffice(move_cluster, steps, pods, already_cordoned)
         mismatch = simulation.result()
     for bind in (change for change in changes if isinstance(change, Bind) and change.pod in hazards):

@@ -169,3 +169,11 @@ def test_consolidation_with_forked_bounds_and_baseline_is_optimal(seed, monkeypa
     assert costs_of(answer.optimal) == best_costs(snapshot, catalogue) <= costs_of(answer.heuristic)
     assert answer.status == "OPTIMAL"
     assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
+
+
+def test_output_never_takes_more_than_half_of_the_remaining_time():
+    now = [0.0]
+    with use_clock(lambda: now[0]), PlannerTimetable(20) as timetable:
+        now[0] = 12
+        timetable.expect(first_plan_seconds=10, output_seconds=10)
+        assert timetable.before_output == Deadline(16)

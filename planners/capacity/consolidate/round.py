@@ -98,8 +98,9 @@ class ConsolidationRequest:
         like = self._first_index[0] if self._first_index else None
         with bulk_allocation():
             round_ = move_round(snapshot, request, listener, like)
-        if like is None:
+        if like is None and snapshot is expanded.snapshot:
             self._first_index.append(round_.move_cluster)
+            self.provisioning.reuse(round_.input_cluster)
         offers = self.provisioning.catalogue.offers
         new_prices = {
             name: offer.price for offer, names in zip(offers, expanded.nodes, strict=True) for name in names

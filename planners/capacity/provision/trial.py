@@ -245,6 +245,10 @@ class ProvisioningProblem:
         self._last = build_cluster(expanded.snapshot, self._listener, like=self._last)
         return self._last
 
+    def reuse(self, cluster: Cluster) -> None:
+        """Take another index of the cluster, with or without new nodes, so that none has to be built."""
+        self._last = self._last or cluster
+
     def new_node_names(self, counts: Counts) -> tuple[tuple[str, ...], ...]:
         """Return the names of the new nodes of each offer, without building them."""
         used = {node.name for node in self.snapshot.nodes}

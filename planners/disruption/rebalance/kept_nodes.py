@@ -11,7 +11,6 @@ from ....models.results.rebalance import KeptNode, Protected, Unmovable
 from ...causes.grouping import grouped, root_causes
 from ...causes.unavailable_nodes import first_names
 from ..moves.blocked import blocked_moves
-from ..moves.obstacles import closed_budgets
 from ..moves.staying import remedy_for
 from .value import freed_nodes
 
@@ -33,7 +32,7 @@ def unmovable_pods(round_: MoveRound, options: MoveOptions) -> tuple[Unmovable, 
     cluster, reasons = round_.cluster, round_.move_cluster.movable.unmovable_reasons
     by_budget = {
         key: ", or ".join(remedy.words for remedy in obstacle.remedies)
-        for obstacle in closed_budgets(round_.move_cluster, (i for i in round_.unmovable if i not in reasons))
+        for obstacle in round_.closed_budgets
         for key in obstacle.pods
     }
     return tuple(

@@ -48,7 +48,7 @@ _FIRST_TURN_SECONDS: Final = 0.25
 _SECONDS_PER_POD: Final = 1e-4
 # The time that is reserved for building the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
-# Until that is measured: the time for a plan that moves every pod, as a multiple of the time for indexing.
+# Until that is measured: the time for a plan that binds every pod, as a multiple of the time for indexing.
 _PLANNING_PER_INDEXING: Final = 2.5
 # With at most this many pods, CP-SAT goes first, and the first placement does not wait for the kernel.
 _FEW_PODS: Final = 150
@@ -84,7 +84,8 @@ class LocalMoves(Method):
         """The time to leave for building the placement's plan."""
         if self._planning_seconds or self._search is None:
             return _PLANNING_RESERVE * self._planning_seconds
-        moved_share = self._search.placement.n_moves / self._n_pods
+        placement = self._search.placement
+        moved_share = int(np.count_nonzero(placement.node != placement.origin)) / self._n_pods
         return _PLANNING_PER_INDEXING * moved_share * self.state.indexing_seconds
 
     def is_urgent(self, tier: int) -> bool:

@@ -200,6 +200,7 @@ class MoveLocalSearch(NodeExchange):
             placement = self.placement
             placement.assign_despite_overload(np.where(cohort_targets == OUT, placement.node, cohort_targets))
             closing = np.flatnonzero(~in_use).tolist()
+        self._place_fitting_pods(deadline.fraction(0.5))
         self.try_placing_pending(deadline.fraction(0.5) if closing else deadline, _FIRST_EFFORT)
         if closing and self._close_most(closing, deadline):
             closing = [node for node in closing if self._in_use[node]]
@@ -317,6 +318,17 @@ class MoveLocalSearch(NodeExchange):
                 batches += [batch[half:], batch[:half]]
 
     # -- pending pods --
+
+    def _place_fitting_pods(self, deadline: Deadline) -> None:
+        """Place the pending pods that need no move, the small ones first, in one step for each rank."""
+        placement = self.placement
+        for rank in range(1, len(placement.n_absent_by_rank)):
+            if len(pods := self._absent_pods(rank)):
+                before, pods = self._checkpoint(), pods[np.argsort(placement.size[pods], kind="stable")]
+                placement.insert_each(
+                    pods, max_absent=0, patience=_PATIENCE // 8, extra_moves=0, deadline=deadline
+                )
+                self._keep_or_restore(before)
 
     def try_placing_pending(self, deadline: Deadline, effort: int | None = None) -> None:
         """Try once to place each absent pending pod, the small ones first."""

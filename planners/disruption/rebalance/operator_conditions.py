@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Final
 
 from ...interruption import Interruption
 from ..moves.assumptions import operator_condition
-from ..moves.obstacles import closed_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -67,10 +66,8 @@ def operator_conditions(
 
 def _by_budget(round_: MoveRound) -> dict[str, VerdictCondition]:
     """Return the conditions by budget, for pods that nothing but their budget keeps in place."""
-    # `unmovable_reasons` has every reason except a closed budget.
-    pods = (i for i in round_.unmovable if i not in round_.move_cluster.movable.unmovable_reasons)
     return {
         each.budget: operator_condition(each)
-        for each in closed_budgets(round_.move_cluster, pods)
+        for each in round_.closed_budgets
         if each.budget and each.operator
     }

@@ -29,6 +29,7 @@ from ....models.lifecycle.node_states import node_roles
 from ....models.lifecycle.owners import with_spec
 from ....models.moves import MoveOptions
 from ....models.progress import ProgressListener, ignore_progress
+from ..moves.obstacles import closed_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
@@ -36,6 +37,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.cluster import Cluster
     from ....models.kubernetes.node import Node
+    from ....models.results.drain import Obstacle
     from ....models.results.rebalance import MoveGoal
     from ....models.snapshot import Snapshot
 
@@ -116,6 +118,12 @@ class MoveRound:
             max_moves=mobility.requested_max_moves,
             prices={} if mobility.prices is None else dict(zip(names, mobility.prices.tolist(), strict=True)),
         )
+
+    @cached_property
+    def closed_budgets(self) -> tuple[Obstacle, ...]:
+        """The budgets that allow no eviction, with the pods that nothing else keeps in place."""
+        other_reasons = self.move_cluster.movable.unmovable_reasons
+        return tuple(closed_budgets(self.move_cluster, (i for i in self.unmovable if i not in other_reasons)))
 
     @cached_property
     def state(self) -> State:

@@ -13,11 +13,12 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....framework.cycle.runtime import framework_for
 from ....framework.planning.moves.batches import empty_one_by_one, move_all
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.planning.packing import first_node, tightest_node
 from ....solver.deadline import NEVER
-from ....solver.plans.apply import apply_moves
+from ....solver.plans.apply import apply_moves, fits
 from ..moves.placing import preferring_nodes
 from .value import freed_nodes
 
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ....encoders.problem import Problem
-    from ....framework.definitions.arrays import Bools, Ints
+    from ....framework.definitions.arrays import Bools
     from ....framework.planning.packing import NodeChoice
     from ....framework.state.moves import Move
     from ....framework.state.state import State
@@ -83,22 +84,41 @@ def completed(
         in_use[problem.state.node_of[pods]] |= steps is None
     class_of = {i: cls.index for cls in problem.classes for i in cls.pods}
 
-    def planned_node(state: State, pod: int, nodes: Ints) -> int:
-        cls = class_of[pod]
-        planned = (n for n in nodes.tolist() if (cls, n) in places)
-        return next(
-            (n for n in planned if sum(class_of.get(i) == cls for i in state.pods_on(n)) < places[cls, n]), -1
-        )
+    unfilled: dict[int, dict[int, int]] = defaultdict(dict)  # by class and node: the planned pods
+    for (cls, node), count in sorted(places.items()):
+        unfilled[cls][node] = count
 
-    for choice in (planned_node,) if deadline.expired else (planned_node, tightest_node):
+    def planned_node(state: State, pod: int, allowed: Bools) -> int:
+        cls = class_of[pod]
+        for node, count in list(unfilled[cls].items()):
+            if sum(class_of.get(i) == cls for i in state.pods_on(node)) >= count:
+                if pod not in rules.cohort:  # a cohort's bindings may be taken back
+                    del unfilled[cls][node]
+            elif allowed[node] and _may_bind(state, pod, node):
+                return node
+        return -1
+
+    best_fit = preferring_nodes(tightest_node, in_use)
+
+    def best_fit_in_time(state: State, pod: int, allowed: Bools) -> int:
+        return -1 if deadline.expired else best_fit(state, pod, allowed)
+
+    for choose in (planned_node, best_fit_in_time):
         # A pending pod is bound like a replacement that has no node to avoid.
         pending = {
             i: -1
             for i in cluster.pending
             if i in class_of and i not in rules.replacements and state.node_of[i] < 0
         }
-        moves += place_replacements(rules, state, pending, preferring_nodes(choice, in_use))
+        moves += place_replacements(rules, state, pending, choose)
     return moves, state
+
+
+def _may_bind(state: State, pod: int, node: int) -> bool:
+    """Whether a pod passes the filters on a node, also beside the pods that are nominated to it."""
+    return fits(state.cluster, state, pod, node) and (
+        not state.nominated or framework_for(state.cluster, pod).filter_nominated(state, pod, node).ok
+    )
 
 
 def try_moving(

@@ -216,3 +216,10 @@ def test_first_placement_moves_a_pod_that_could_stay_out_of_a_needed_zone():
     local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
     assert local._close_most([1], NEVER)  # noqa: SLF001
     assert (local.placement.may_receive_pods.tolist(), local.placement.n_moves) == ([True, False, True], 2)
+
+
+def test_pending_pods_that_fit_are_placed_without_a_step_for_each(monkeypatch):
+    monkeypatch.setattr(MoveLocalSearch, "_try_inserting", pytest.fail)
+    snapshot = loaded("6", "2", pending=[pod("new").req(cpu="1").times(12)])
+    state = run_local_search(snapshot, MoveRequest(goal="admit"), work=1)
+    assert state.value("scheduled[priority=0]") == 12
