@@ -52,8 +52,8 @@ MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 
 
 _NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
-# The share of the time for output in which the caller adds conditions and prints the answer.
-_PRINTING_SHARE: Final = 0.6
+# The share of the time for output that is left to the caller, which adds conditions, prints and exits.
+_PRINTING_SHARE: Final = 0.9
 # A plan with at most this many bindings is simulated even if the time limit has passed.
 _MAX_QUICK_BINDINGS: Final = 1_000
 
