@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.planning.measures.preferences import PREFERENCE_VALUES, occupied_nodes, occupying_pods
+from ...framework.planning.measures.replicas import doubled_replicas
 from ...framework.planning.measures.skew import total_excess
 from ...framework.planning.measures.soft_tiers import SOFT_MEASURES, FinalState
 from ...framework.state.state import State
@@ -95,6 +96,8 @@ class ReplayedMoves:
                 return len(self.moved)
             case tiers.MOVED_MEMORY:
                 return sum(int(cluster.usage[i][cluster.resources.index("memory")]) for i in self.moved)
+            case tiers.DOUBLED_REPLICAS:
+                return doubled_replicas(cluster, end)
             case tiers.SKEW:
                 return total_excess(cluster, end)
         return None
@@ -133,6 +136,7 @@ def check_rebalance_totals(
     }
     required = [*goal_tiers.get(answer.goal, [answer.goal]), tiers.MOVES]
     optional = {name for name, tier in SOFT_MEASURES.items() if tier.in_moves and answer.goal == "admit"}
+    optional.add(tiers.DOUBLED_REPLICAS)
     tie_breakers = {tiers.MOVED_MEMORY, *PREFERENCE_VALUES}
     names = [tier.name for tier in plan.tiers if tier.name not in optional]
     names = [name for k, name in enumerate(names) if k < len(required) or name not in tie_breakers]

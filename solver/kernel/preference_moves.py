@@ -39,6 +39,7 @@ from .search_state import (
     ITEM,
     LOG_LENGTH,
     LOST_POINTS,
+    MOVED_PODS,
     N_OVERLOADED,
     NEW_PODS,
     NONE,
@@ -211,8 +212,6 @@ def _node_of_similar_item(s: SearchArrays, items: IntVector, position: int) -> i
 def _improve_item(s: SearchArrays, items: IntVector, position: int, patience: int, is_thorough: bool) -> bool:
     """Try an item on greedy's node and on `patience` others; return whether one gained."""
     item = items[position]
-    limit_to_current_cost(s)
-    limit_to_current_preferences(s)
     if _try_node(s, item, s.baseline_node[item], is_thorough):
         return True
     nodes = region_list_of(s, s.class_when_moved[item])
@@ -230,17 +229,21 @@ def _improve_item(s: SearchArrays, items: IntVector, position: int, patience: in
     return _try_node(s, item, s.initial_node[item], is_thorough)
 
 
-def improve_preferences(s: SearchArrays, items: IntVector, min_weight: int, patience: int) -> int:
+def improve_preferences(
+    s: SearchArrays, items: IntVector, min_weight: int, patience: int, extra_moves: int
+) -> int:
     """Try to move each item that has a cost of at least some weight; return how many moved.
 
-    `items` are on nodes, and similar ones are adjacent.
+    `items` are on nodes, and similar ones are adjacent. Each may take `extra_moves` running pods off their
+    nodes, including itself.
     """
     n_gains, is_thorough = 0, min_weight > 0
     for position in range(len(items)):
-        if has_cost(s, items[position], min_weight) and _improve_item(
-            s, items, position, patience, is_thorough
-        ):
-            n_gains += 1
+        if has_cost(s, items[position], min_weight):
+            limit_to_current_cost(s)
+            limit_to_current_preferences(s)
+            s.cost_limit[MOVED_PODS] += extra_moves
+            n_gains += int(_improve_item(s, items, position, patience, is_thorough))
     return n_gains
 
 

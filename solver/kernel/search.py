@@ -315,7 +315,7 @@ def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Run a task. `steps` carries `extra_moves` for `REPAIR`, and `tier` a preference's `min_weight`."""
+    """Run a task. `steps` carries any `extra_moves`, and `tier` a preference's `min_weight`."""
     if task == COUNT_FIXED:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:
@@ -339,7 +339,7 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
     if task == COUNT_FIXED_PREFERENCES:
         return count_fixed_preferences(s, items)
     if task == PREFER:
-        return improve_preferences(s, items, tier, patience)
+        return improve_preferences(s, items, tier, patience, steps)
     if task == PERTURB:
         return perturb(s, items, patience)
     if task == COUNT_COSTLY:

@@ -33,6 +33,7 @@ class Source(StrEnum):
     AGGREGATE_RELAXATION = "the aggregate relaxation"
     PURCHASE_MASTER = "the model of purchases"
     SKEW_COUNTING = "the count of skew"
+    REPLICA_COUNTING = "the count of doubled replicas"
 
     @property
     def family(self) -> frozenset[Source]:

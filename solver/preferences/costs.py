@@ -56,15 +56,20 @@ ZONE_PAIRS: Final = 2**12
 _NO_PODS: Final = np.zeros(0, dtype=np.int64)
 
 
-def preference_terms(cluster: Cluster, candidates: Ints, *, with_scores: bool = False) -> PreferenceTerms:
-    """Return the terms of the cost of preferences; `with_scores`, also those of that tier."""
+def preference_terms(
+    cluster: Cluster, candidates: Ints, *, with_scores: bool = False, additional: Ints = _NO_PODS
+) -> PreferenceTerms:
+    """Return the terms of the cost of preferences; `with_scores`, also those of that tier.
+
+    The `additional` candidates are not in the plan yet, so they lose only points that are negative.
+    """
     builder = _TermBuilder(cluster, candidates)
     builder.node_preferences()
     builder.pod_preferences()
     builder.spread_excess(PREFERENCES, POINT, builder.classes_with_own_spread())
     builder.replicas()
     if with_scores:
-        builder.scores()
+        builder.scores(additional)
     return builder.terms
 
 
@@ -204,17 +209,23 @@ class _TermBuilder:
         self.terms.add_counter(PreferenceCounter(Rule.PAIRS, key, 1, PREFERENCES, cost * weight, pods, pods))
         return True
 
-    def scores(self) -> None:
+    def scores(self, additional: Ints) -> None:
         """Add the points that new pods lose in the tier of `--prefer scores` (`soft_points`)."""
         cluster = self._cluster
         classes = [new for pods in self._classes if len(new := _pending_among(cluster, pods))]
+        is_planned = np.ones(len(cluster.pods), dtype=np.bool_)
+        is_planned[additional] = False
         for pods in classes:
             points = static_points(cluster, int(pods[0]))
-            self.terms.add_penalty(LOST_POINTS, points.max() - points, 1, pods)
+            self.terms.add_penalty(LOST_POINTS, points.max() - points, 1, pods[is_planned[pods]])
+            if len(additional):
+                self.terms.add_penalty(LOST_POINTS, np.maximum(-points, 0), 1, pods[~is_planned[pods]])
         for pod, pods, weight in self._each(classes, names.INTER_POD_AFFINITY):
             for term, sign in preferred_terms(cluster, pod):
-                rule = Rule.AFFINITY if sign > 0 else Rule.REPULSION
-                self._add_term(LOST_POINTS, rule, term, term.weight * weight, pods)
+                rule, carriers = (
+                    (Rule.AFFINITY, pods[is_planned[pods]]) if sign > 0 else (Rule.REPULSION, pods)
+                )
+                self._add_term(LOST_POINTS, rule, term, term.weight * weight, carriers)
         self.spread_excess(LOST_POINTS, 1, classes)
 
 

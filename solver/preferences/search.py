@@ -166,15 +166,24 @@ class PreferenceSearch:
         self, verify: Verifier, seconds: float, then: Callable[[Deadline], None] = lambda _: None
     ) -> None:
         """Search until `verify` adopts a better placement, or none is left. `then` continues each descent."""
+
+        def search_until(end: Deadline) -> None:
+            self.descend(end)
+            self._escape_local_minima(end)
+            then(end)
+
+        self.repeat_until_adopted(search_until, verify, seconds)
+
+    def repeat_until_adopted(
+        self, search_until: Callable[[Deadline], None], verify: Verifier, seconds: float
+    ) -> None:
+        """Search from the start, without the pods at fault each time that `verify` refuses the result."""
         s = self.state
         is_open, deadline = s.open.copy(), Deadline.after(seconds)
         for attempt in range(_MAX_ATTEMPTS):
             if attempt >= _MIN_ATTEMPTS and deadline.expired:
                 return
-            end = Deadline.after(_SEARCH_SHARE * seconds)
-            self.descend(end)
-            self._escape_local_minima(end)
-            then(end)
+            search_until(Deadline.after(_SEARCH_SHARE * seconds))
             changed = np.flatnonzero(s.node != self._start.nodes)
             if not len(changed) or (rejected := verify(self.assignment)) is None:
                 return

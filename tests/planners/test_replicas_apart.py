@@ -5,6 +5,7 @@ from support.builders.core import cluster, node, pod
 from support.runners.rendering import rendered
 
 import kubestow as ks
+from kubestow.planners.check.moves import check_moves
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
@@ -43,6 +44,56 @@ def test_rebalance_chooses_the_move_that_separates_replicas(prefer, memory):
     )
     assert (len(answer.optimal.moves), answer.optimal.proven) == (2, True)
     assert final_nodes(snapshot, answer.optimal.moves) == ["a", "b", "c"]
+
+
+def with_scores(snapshot, **request):
+    """Rebalance with `--prefer scores`; return the answer after `check` has accepted it."""
+    answer = rebalance(snapshot, MoveRequest(**request), SolveOptions(workers=1, prefer="scores"))
+    assert [finding for finding in check_moves(snapshot, answer) if finding.holds is False] == []
+    return answer
+
+
+def values(plan):
+    return {tier.name: tier.value for tier in plan.tiers}
+
+
+@pytest.mark.parametrize("goal", ["admit", "skew"])
+def test_prefer_scores_adds_a_move_that_separates_replicas(goal):
+    snapshot = cluster(*map(node, "abc"), *running("web", *"aab"))
+    assert rebalance(snapshot, MoveRequest(goal=goal), OPTIONS).optimal.moves == ()
+    answer = with_scores(snapshot, goal=goal)
+    assert final_nodes(snapshot, answer.optimal.moves) == ["a", "b", "c"]
+    assert list(values(answer.optimal).items())[-3:-1] == [("doubledReplicas", 0), ("moves", 1)]
+    assert values(answer.heuristic)["doubledReplicas"] == 1
+    assert all(tier.proven for tier in answer.optimal.tiers if tier.name != "scores")
+
+
+def test_prefer_scores_swaps_pods_if_a_single_move_would_harm_the_goal():
+    snapshot = cluster(node("a"), node("b"), *running("web", *"aa"), *running("api", *"bb"))
+    plan = with_scores(snapshot, goal="spread").optimal
+    assert final_nodes(snapshot, plan.moves) == final_nodes(snapshot, plan.moves, "api") == ["a", "b"]
+    assert (values(plan)["spread"], len(plan.moves)) == (8, 2)
+
+
+@pytest.mark.parametrize("max_moves", [0, 1, 2])
+def test_separating_moves_count_towards_the_limit(max_moves):
+    snapshot = cluster(*map(node, "abcd"), *running("web", *"aaaa"))
+    assert len(with_scores(snapshot, goal="admit", max_moves=max_moves).optimal.moves) == max_moves
+
+
+def test_replica_may_leave_its_preferred_node_but_not_for_a_soft_taint():
+    nodes = node("a").label(disk="ssd"), node("b").taint("spot", effect="PreferNoSchedule"), node("c")
+    replicas = [each.prefer_nodes(1, "disk", "In", "ssd") for each in running("web", *"aaa")]
+    snapshot = cluster(*nodes, *replicas)
+    plan = with_scores(snapshot, goal="admit").optimal
+    assert (final_nodes(snapshot, plan.moves), values(plan)["scores"]) == (["a", "a", "c"], 0)
+
+
+def test_separation_takes_no_freed_node():
+    snapshot = cluster(node("a"), node("b"), *running("web", *"aa"))
+    plan = with_scores(snapshot, goal="free-nodes").optimal
+    assert (plan.moves, plan.proven) == ((), True)
+    assert "doubledReplicas" not in values(plan)
 
 
 @pytest.mark.parametrize("zones", ["1122", "1212", "2211", "1221"])

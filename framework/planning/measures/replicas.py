@@ -101,6 +101,13 @@ def shares_node_with_replica(cluster: Cluster, end: State, placed: Mapping[int, 
     )
 
 
+def doubled_replicas(cluster: Cluster, state: State) -> int:
+    """Count the replicas beyond the first of their workload on each node."""
+    workload_of = workloads(cluster).workload_of
+    replicas = np.flatnonzero((workload_of >= 0) & (state.node_of >= 0))
+    return len(replicas) - len(np.unique(workload_of[replicas] * cluster.n_nodes + state.node_of[replicas]))
+
+
 def _only_domains(cluster: Cluster, state: State) -> tuple[Ints, Ints, Ints]:
     """Return each workload's replicas, and the node and the zone that have all of them, or -1."""
     names, workload_of, _ = workloads(cluster)

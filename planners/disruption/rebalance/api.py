@@ -17,6 +17,7 @@ from ....models.memory import bulk_allocation, collection_paused
 from ....models.plan import Stats, Tier
 from ....models.progress import ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Rebalance
+from ....models.tiers import SCORES
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
@@ -34,12 +35,13 @@ from ..moves.assumptions import move_assumptions, scale_down_assumptions
 from .baseline import BASELINES, UNFINISHED, Baseline, baseline_deadline, run_baseline
 from .decoding import end_of, replayed_end
 from .document import replay_to_document
-from .final_passes import output_seconds, reordered, search_seconds, with_preferences
+from .final_passes import output_seconds, reordered, search_seconds, with_preferences, with_replicas_separated
 from .front import search_frontier
 from .kept_nodes import kept_nodes, protected_list, unmovable_pods, waiting_causes
 from .operator_conditions import operator_conditions
 from .round import MoveRequest, MoveRound, move_round
 from .search import FIRST_PLAN_PER_INDEXING, MoveSearch
+from .separation import bounds_with_doubled, value_with_doubled
 from .skew_causes import skew_causes
 from .value import freed_nodes
 
@@ -199,13 +201,21 @@ def _build_answer(
     plan = with_preferences(problem, incumbent.best, state.options.prefer, seconds, timetable)
     if plan is not incumbent.best:
         incumbent.offer(plan, state.evaluate(plan))  # it may have gained in a tier
+    valuation, bounds, heuristic = incumbent.valuation, state.bounds(), baseline.document
+    if state.options.prefer == SCORES and (
+        better := with_replicas_separated(problem, plan, baseline.outcome, seconds, timetable)
+    ):
+        plan, valuation = better, value_with_doubled(problem, better)
+        bounds = bounds_with_doubled(problem, valuation, bounds)
+        baseline_tiers = tiers_of(value_with_doubled(problem, baseline.outcome))
+        heuristic = heuristic.model_copy(update={"tiers": baseline_tiers})
     plan = reordered(problem, plan, timetable)
     unmovable, end = unmovable_pods(round_, request.options), end_of(problem, plan)
     frees_nodes = mobility.goal in ("free-nodes", "cheapest", "pack")
     is_empty = freed_nodes(round_.cluster, mobility, round_.state) & freed_nodes(
         round_.cluster, mobility, end
     )
-    tiers = tiers_of(incumbent.valuation, state.bounds())
+    tiers = tiers_of(valuation, bounds)
     if plan is baseline.outcome:
         optimal = baseline.document.model_copy(update={"tiers": tiers})
     else:
@@ -224,7 +234,7 @@ def _build_answer(
         optimal=optimal,
         protected=protected_list(round_, request.options),
         rule=BASELINES[mobility.goal],
-        heuristic=baseline.document,
+        heuristic=heuristic,
         front=None,
         assumptions=(
             *move_assumptions(snapshot, round_.move_cluster, admit=mobility.schedules_pending),

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....solver.timetable import preference_seconds
 from .decoding import in_batches
+from .separation import separated
 from .soft_constraints import with_soft_constraints
 
 if TYPE_CHECKING:
@@ -58,6 +59,22 @@ def with_preferences(
         timetable.before_output.reserving(fixed_seconds),
     )
     return better or plan
+
+
+def with_replicas_separated(
+    problem: Problem, plan: Outcome, baseline: Outcome, seconds: float, timetable: PlannerTimetable
+) -> Outcome | None:
+    """Return the plan with further moves that separate replicas, if any are found in time."""
+    if seconds <= 0:
+        return None
+    fixed_seconds = _pass_seconds(problem, plan, timetable)
+    better = timetable.if_time(
+        "separate replicas",
+        lambda: separated(problem, plan, baseline, seconds),
+        fixed_seconds,
+        timetable.before_output.reserving(fixed_seconds),
+    )
+    return None if better is plan else better
 
 
 def reordered(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> Outcome:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -31,7 +32,7 @@ from .placement import Placement
 from .value import freed_nodes, value_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Callable, Collection
 
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Ints
@@ -45,28 +46,71 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, secon
     """Return a replayed plan that is no worse in any tier, and has the lowest cost of preferences found."""
     cluster, mobility = problem.cluster, problem.mobility
     assert mobility is not None
-    if seconds <= 0 or not outcome.placed or not has_array_model(problem):
+
+    def is_no_worse(candidate: Outcome, end: State) -> bool:
+        value = value_of(cluster, mobility, candidate, end, prefer)
+        return value.within_limits and value.costs <= costs
+
+    if (
+        not outcome.placed
+        or (edit := PlacementEdit.of(problem, outcome, prefer, seconds, is_no_worse)) is None
+    ):
         return outcome
-    kernel, seconds = kernel_for(len(cluster.pending), cluster, seconds)
-    if kernel is None:
-        return outcome
-    end = end_of(problem, outcome)
-    costs = value_of(cluster, mobility, outcome, end, prefer).costs
-    search, placement = search_of_moves(problem, end, kernel, prefer)
-    s = search.state
-    if "pack" in (mobility.goal, prefer):
-        s.open[:] &= occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
+    costs = value_of(cluster, mobility, outcome, edit.end, prefer).costs
     is_optional = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    if mobility.goal in ("free-nodes", "cheapest"):
-        s.open[:] &= ~freed_nodes(cluster, mobility, end)
     if mobility.goal in ("free-nodes", "cheapest", "pack"):
         is_optional = ~mobility.cannot_be_freed
-    start = search.assignment.nodes
+    prices = np.ones(cluster.n_nodes, dtype=np.int64) if mobility.prices is None else mobility.prices
+    zones = cluster.domains(ZONE).ids.astype(np.int64)
+    exchange = partial(exchange_nodes, edit.search, prices, is_optional, zones)
+    edit.search.improve(edit.adopt, edit.seconds, then=exchange)
+    return edit.outcome
 
-    def adopt(assignment: Assignment) -> Collection[int] | None:
-        """Take a placement's plan if it has an order and is as good, or else return the stuck pods."""
-        nonlocal outcome
-        target = _relocations(problem, placement, outcome, start, assignment.nodes)
+
+@dataclass
+class PlacementEdit:
+    """A `search` from the state in which a plan ends. `adopt` replaces the `outcome` by a result."""
+
+    problem: Problem
+    outcome: Outcome
+    end: State
+    search: PreferenceSearch
+    seconds: float
+    _placement: Placement
+    _start: Ints
+    _is_acceptable: Callable[[Outcome, State], bool]
+
+    @classmethod
+    def of(
+        cls,
+        problem: Problem,
+        outcome: Outcome,
+        prefer: str,
+        seconds: float,
+        is_acceptable: Callable[[Outcome, State], bool],
+        *,
+        adds_moves: bool = False,
+    ) -> PlacementEdit | None:
+        """Prepare a search that leaves the freed nodes empty; None if there is no time or no kernel."""
+        cluster, mobility = problem.cluster, problem.mobility
+        assert mobility is not None
+        if seconds <= 0 or not cluster.pending or not has_array_model(problem):
+            return None
+        kernel, seconds = kernel_for(len(cluster.pending), cluster, seconds)
+        if kernel is None:
+            return None
+        end = end_of(problem, outcome)
+        search, placement = search_of_moves(problem, end, kernel, prefer, adds_moves=adds_moves)
+        if "pack" in (mobility.goal, prefer):
+            search.state.open[:] &= occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
+        if mobility.goal in ("free-nodes", "cheapest"):
+            search.state.open[:] &= ~freed_nodes(cluster, mobility, end)
+        return cls(problem, outcome, end, search, seconds, placement, search.assignment.nodes, is_acceptable)
+
+    def adopt(self, assignment: Assignment) -> Collection[int] | None:
+        """Take a placement's plan if it has an order and is acceptable, or else return the stuck pods."""
+        problem, placement = self.problem, self._placement
+        target = _relocations(problem, placement, self.outcome, self._start, assignment.nodes)
         order = find_order(problem, target)
         if order.verdict is not Verdict.FOUND:
             stuck = Counter(target.counts) - Counter(
@@ -75,21 +119,15 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, secon
             )
             places = zip(placement.pod_class.tolist(), assignment.nodes.tolist(), strict=True)
             return [item for item, place in enumerate(places) if place in stuck]
-        candidate, new_end = outcome_of(problem, order.moves)
-        value = value_of(cluster, mobility, candidate, new_end, prefer)
-        if not (value.within_limits and value.costs <= costs and passes_replay(problem, order.moves)):
+        candidate, end = outcome_of(problem, order.moves)
+        if not (self._is_acceptable(candidate, end) and passes_replay(problem, order.moves)):
             return ()
-        outcome = candidate
+        self.outcome = candidate
         return None
-
-    prices = np.ones(cluster.n_nodes, dtype=np.int64) if mobility.prices is None else mobility.prices
-    zones = cluster.domains(ZONE).ids.astype(np.int64)
-    search.improve(adopt, seconds, then=partial(exchange_nodes, search, prices, is_optional, zones))
-    return outcome
 
 
 def search_of_moves(
-    problem: Problem, end: State, kernel: Kernel, prefer: str = "none"
+    problem: Problem, end: State, kernel: Kernel, prefer: str = "none", *, adds_moves: bool = False
 ) -> tuple[PreferenceSearch, Placement]:
     """Return the search from the end state of some moves. Its items are the placement's positions."""
     cluster, mobility = problem.cluster, problem.mobility
@@ -98,7 +136,10 @@ def search_of_moves(
     original = {new: old for old, new in mobility.replacement_by_pod.items()}
     item_pods = np.column_stack(([original.get(pod, pod) for pod in placement.pods.tolist()], placement.pods))
     nodes = end.node_of[item_pods].max(axis=1).astype(np.int64)  # at most one of the two has a node
-    terms = preference_terms(cluster, np.unique(item_pods[nodes != OUT]), with_scores=prefer == tiers.SCORES)
+    additional = placement.pods[(end.node_of[placement.pods] < 0) & adds_moves]
+    terms = preference_terms(
+        cluster, np.unique(item_pods[nodes != OUT]), with_scores=prefer == tiers.SCORES, additional=additional
+    )
     if "spread" in (mobility.goal, prefer):
         keep_squared_load(terms)
     if mobility.goal == tiers.SKEW:
