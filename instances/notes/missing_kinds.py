@@ -109,11 +109,11 @@ class _PodReferences:
     Attributes
     ----------
     pods : list of Pod
-        The snapshot's unfinished pods.
+        The snapshot's unfinished pods that may depend on any of those kinds.
     """
 
     def __init__(self, snapshot: Snapshot) -> None:
-        self.pods = [pod for pod in snapshot.pods if not pod.is_terminal]
+        self.pods = [pod for pod in snapshot.pods if _has_references(pod) and not pod.is_terminal]
         self._claims = {item.key: item for item in snapshot.persistent_volume_claims}
         self._csi = {item.name for item in snapshot.persistent_volumes if item.spec.csi is not None}
         self._device_claims = {item.key: item for item in snapshot.resource_claims}
@@ -187,6 +187,15 @@ class _PodReferences:
             template = self._templates.get(f"{pod.namespace}/{item.resource_claim_template_name}")
             if claim is None and template is not None:
                 yield template
+
+
+def _has_references(pod: Pod) -> bool:
+    spec = pod.spec
+    has_claims = spec.resource_claims or pod.status.resource_claim_statuses
+    has_volumes = spec.volumes and any(
+        v.persistent_volume_claim or v.ephemeral or v.csi for v in spec.volumes
+    )
+    return bool(has_claims or has_volumes or spec.scheduling_group or spec.workload_ref or spec.affinity)
 
 
 def _in_group(pod: Pod) -> bool:
