@@ -215,7 +215,7 @@ class _Scheduler:
             self._accounts.clear()
         costs, gaps, now = self._state.costs, self._state.gaps(), monotonic()
         self._open_tiers = [tier for tier, gap in enumerate(gaps) if gap > 0]
-        if not (pairs := list(self._free_pairs(is_main=is_main))):
+        if now > self._state.deadline.at or not (pairs := list(self._free_pairs(is_main=is_main))):
             return None
         workable = {tier for _, tier in pairs} | {turn.tier for turn in self._running}
         # Only the main thread sees all methods.

@@ -5,7 +5,7 @@ It offers the starting plans, such as greedy's, builds the methods, and runs the
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
@@ -80,7 +80,7 @@ class RoundSearch:
         self._awaits_baseline = self.baseline is not None
         if self.baseline is not None:
             self.state.is_core_lent, self.state.update_deadline = self.baseline.is_busy, self._update_deadline
-        self._latest_end = self.state.deadline
+        self._end = self.state.deadline
         self._local = LocalSearchMethod(self.state, self._arrays)
 
     @property
@@ -168,16 +168,22 @@ class RoundSearch:
         )
 
     def _raise_after_grace(self) -> None:
-        if self._latest_end.extended_by(max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)).expired:
+        if self._end.extended_by(max(_MIN_GRACE, _GRACE_SHARE * self.options.time_limit)).expired:
             raise OutOfTime
 
     def _update_deadline(self) -> None:
         """Follow the baseline's deadline, which passes the time limit if greedy does."""
         assert self.baseline is not None
+        incumbent = self.state.incumbent
+        # The last plan will be like the best candidate, which may not have been decoded yet.
+        values = (
+            replace(tier, value=incumbent.value_of_cost(tier.name, cost))
+            for tier, cost in zip(incumbent.valuation.tiers, self.state.costs, strict=True)
+        )
         with uninterrupted():
-            end = self.baseline.deadline(self.state.incumbent.valuation)
+            end = self.baseline.deadline(replace(incumbent.valuation, tiers=tuple(values)))
         self._arrays.end_by(end)
-        self._latest_end = max(self._latest_end, end)
+        self._end = end
 
     def _between_turns(self) -> None:
         """Take in greedy's outcome if it has arrived, and check new bounds."""
@@ -190,6 +196,7 @@ class RoundSearch:
                     if value.costs < state.costs:
                         self._consider(outcome)
                         state.refresh_costs()
+            self._update_deadline()
         self._check_bounds()
 
     def _check_bounds(self, *, is_last: bool = False) -> None:

@@ -11,8 +11,10 @@ from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
+from kubestow.models.checkpoints import checkpoint
 from kubestow.models.errors import KubestowError
 from kubestow.solver import api, finishing, round_run
+from kubestow.solver.deadline import use_clock
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -147,3 +149,23 @@ def test_plan_is_explained_before_the_wait_for_greedy(monkeypatch):
     plan = api.solve_round(SNAPSHOT, THREE_WORKERS, explain=explain).plan
     assert explained == [0, len(plan.placed())]
     assert plan.notes == (f"{len(plan.placed())} pods",)
+
+
+def test_step_is_aborted_soon_after_the_end_that_leaves_time_for_output(monkeypatch):
+    now, aborted_at = [0.0], []
+
+    def endless(*_):
+        try:
+            while True:
+                now[0] += 0.01
+                checkpoint(64)
+        finally:
+            aborted_at.append(now[0])
+
+    only_methods(monkeypatch, LocalSearchMethod)
+    monkeypatch.setattr(LocalSearchMethod, "run", endless)
+    monkeypatch.setattr(BackgroundTask, "is_busy", True)
+    monkeypatch.setattr("kubestow.solver.timetable.Timetable.output_seconds", 10.0)
+    with use_clock(lambda: now[0]):
+        api.solve(SNAPSHOT, replace(THREE_WORKERS, time_limit=60))
+    assert 30 < aborted_at[0] < 45
