@@ -101,6 +101,7 @@ _MAKING_WAY_SHARE: Final = 0.7
 _PODS_PER_REOPENING: Final = 64
 _OWN_NODE_SHARE: Final = 0.7
 _MAX_REOPENINGS: Final = 16
+_CLOSING_GRACE: Final = 2.0  # seconds after its deadline in which it still places pods
 
 
 class _EvictionLimits:
@@ -256,11 +257,12 @@ class MoveLocalSearch(NodeExchange):
         Return whether the result is valid and no worse; otherwise nothing changes.
         """
         placement, before = self.placement, self._checkpoint()
+        end = deadline.extended_by(_CLOSING_GRACE)  # one pod without a node would undo everything
         self._in_use[nodes] = False
         placement.assign(np.where(np.isin(before.nodes, nodes), OUT, before.nodes))
         for rank, max_absent in enumerate(before.n_absent_by_rank):
             for insertion in _FIRST_SWEEPS:
-                self._sweep(rank, before, insertion, deadline)
+                self._sweep(rank, before, insertion, end)
             # Pods that could stay may have to make way, as in a zone that only some of the others can leave.
             making_way = deadline.fraction(_MAKING_WAY_SHARE)
             while self._sweep(rank, before, _MAKING_WAY, making_way):
@@ -269,7 +271,7 @@ class MoveLocalSearch(NodeExchange):
             while placement.n_absent_by_rank[rank] > max_absent and n_failures < _MAX_REOPENINGS:
                 pods = self._displaced_pods(rank, before)
                 opened = self._reopen_for(pods[: 1 + len(pods) // _PODS_PER_REOPENING], before.nodes, nodes)
-                n_failures = 0 if self._sweep(rank, before, _FIRST_SWEEPS[1], deadline) else n_failures + 1
+                n_failures = 0 if self._sweep(rank, before, _FIRST_SWEEPS[1], end) else n_failures + 1
                 self._in_use[opened] = np.isin(opened, placement.node)
         return self._keep_or_restore(before)
 

@@ -202,8 +202,9 @@ def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
     round_ = move_round(loaded("6", "6", "6", "2", "2"), MoveRequest(goal="free-nodes"))
     problem = build_problem(round_.cluster, mobility=round_.mobility)
     local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
-    # The third pod of 6 CPUs fits on neither of the first two nodes.
-    assert local._close_most([2, 3, 4], NEVER)  # noqa: SLF001
+    # The third pod of 6 CPUs fits on neither of the first two nodes. That is mended even after the deadline.
+    with metering():
+        assert local._close_most([2, 3, 4], Deadline(0))  # noqa: SLF001
     assert local.placement.may_receive_pods.tolist() == [True, True, True, False, False]
 
 
