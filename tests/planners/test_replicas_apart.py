@@ -68,9 +68,11 @@ def test_prefer_scores_adds_a_move_that_separates_replicas(goal):
     assert all(tier.proven for tier in answer.optimal.tiers if tier.name != "scores")
 
 
-def test_prefer_scores_swaps_pods_if_a_single_move_would_harm_the_goal():
-    snapshot = cluster(node("a"), node("b"), *running("web", *"aa"), *running("api", *"bb"))
-    plan = with_scores(snapshot, goal="spread").optimal
+@pytest.mark.parametrize("memory", [False, True])
+def test_prefer_scores_swaps_pods_if_a_single_move_would_harm_the_goal(memory):
+    replicas = (each.req(memory="1Gi") for each in (*running("web", *"aa"), *running("api", *"bb")))
+    snapshot = cluster(node("a"), node("b"), *replicas)
+    plan = with_scores(snapshot, goal="spread", memory=memory).optimal
     assert final_nodes(snapshot, plan.moves) == final_nodes(snapshot, plan.moves, "api") == ["a", "b"]
     assert (values(plan)["spread"], len(plan.moves)) == (8, 2)
 

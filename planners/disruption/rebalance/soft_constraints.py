@@ -144,7 +144,7 @@ def search_of_moves(
         keep_squared_load(terms)
     if mobility.goal == tiers.SKEW:
         keep_total_skew(terms)
-    if mobility.minimises_moved_memory:
+    if mobility.minimises_moved_memory and not adds_moves:
         keep_moved_memory(terms, mobility.replacement_by_pod)
     _keep_even_domains(terms, problem, placement, nodes)
     start = Assignment(nodes, np.zeros_like(nodes))
