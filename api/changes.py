@@ -242,6 +242,7 @@ def rebalance(
         Overrides of which pods are movable.
     """
     from ..models.moves import MoveOptions
+    from ..planners.apply.execution import execution_in_time
     from ..planners.disruption.new_pods import with_new_pods_running
     from ..planners.disruption.rebalance.api import rebalance as search_moves
     from ..planners.disruption.rebalance.round import MoveRequest
@@ -263,7 +264,7 @@ def rebalance(
         options,
         progress,
         frontier=frontier,
-        with_execution=True,
+        execution_of=execution_in_time,
         **progress_arguments(progress),
     )
     if goal != "admit":

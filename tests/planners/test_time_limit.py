@@ -17,6 +17,7 @@ from kubestow.models.kubernetes.label_selectors import CompiledSelector
 from kubestow.models.progress import BACKGROUND_WORK
 from kubestow.planners import spare_core
 from kubestow.planners.apply import execution
+from kubestow.planners.apply.execution import execution_in_time
 from kubestow.planners.capacity.consolidate import search as consolidation_search
 from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.disruption.moves import replay
@@ -106,7 +107,7 @@ def test_plan_of_the_search_is_replayed_exactly_once(monkeypatch):
 
 def test_pods_are_steered_if_kube_scheduler_is_not_simulated_in_time(monkeypatch):
     def execution_of():
-        return api.rebalance(half_empty(16), FREE_NODES, OPTIONS, with_execution=True).execution
+        return api.rebalance(half_empty(16), FREE_NODES, OPTIONS, execution_of=execution_in_time).execution
 
     assert not execution_of().needs_steering
     monkeypatch.setattr(execution, "at_least_quick", lambda _: PAST)
@@ -122,7 +123,7 @@ def test_execution_from_the_planners_index_equals_that_from_a_new_one(goal, seed
         patch.setattr(execution, "move_cluster_for_steps", pytest.fail)
         for attempt in range(100 * seed, 100 * seed + 100):
             snapshot = moves_round(attempt, waiting=True)
-            answer = api.rebalance(snapshot, MoveRequest(goal=goal), OPTIONS, with_execution=True)
+            answer = api.rebalance(snapshot, MoveRequest(goal=goal), OPTIONS, execution_of=execution_in_time)
             if answer.optimal.moves:
                 break
     assert answer.optimal.moves
@@ -149,9 +150,11 @@ def test_execution_does_not_compare_all_pairs_of_workloads(monkeypatch):
 
 @needs_fork
 def test_forked_baseline_equals_the_inline_one(monkeypatch):
-    inline = api.rebalance(half_empty(), FREE_NODES, OPTIONS, with_execution=True)
+    inline = api.rebalance(half_empty(), FREE_NODES, OPTIONS, execution_of=execution_in_time)
     monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
-    forked = api.rebalance(half_empty(), FREE_NODES, replace(OPTIONS, workers=2), with_execution=True)
+    forked = api.rebalance(
+        half_empty(), FREE_NODES, replace(OPTIONS, workers=2), execution_of=execution_in_time
+    )
     assert forked.heuristic == inline.heuristic
     assert [tier.value for tier in forked.optimal.tiers] == [2, 2]
     assert forked.execution.reason == inline.execution.reason

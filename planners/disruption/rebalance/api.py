@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 from itertools import compress
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ....encoders.build import build_problem
 from ....models.memory import bulk_allocation, collection_paused
@@ -23,7 +23,6 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.options import SolveOptions
 from ....solver.plans.bound import tiers_of
 from ....solver.timetable import preference_seconds
-from ...apply.execution import execution_in_time
 from ...assumptions import template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
@@ -46,9 +45,17 @@ from .skew_causes import skew_causes
 from .value import freed_nodes
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ....framework.planning.moves.moving import MoveCluster
+    from ....models.results.execution import Execution
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from .state import MoveState
+
+ExecutionBuilder: TypeAlias = (
+    "Callable[[Rebalance, Snapshot, MoveCluster, SolveOptions, PlannerTimetable], Execution | None]"
+)
 
 # The frontier's share of the search time.
 _FRONTIER_SHARE: Final = 0.5
@@ -63,7 +70,7 @@ def rebalance(
     frontier: bool = False,
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
-    with_execution: bool = False,
+    execution_of: ExecutionBuilder | None = None,
 ) -> Rebalance:
     """Find the moves of running pods that gain most, and of these the fewest.
 
@@ -75,8 +82,8 @@ def rebalance(
         Whether to also search the best gain for each smaller number of moves. That takes half of the time.
     waited : float
         Seconds spent loading the input.
-    with_execution : bool
-        Whether to add the details that `apply-plan` needs.
+    execution_of : callable, optional
+        Returns the details that `apply-plan` needs, within the same time limit.
 
     Returns
     -------
@@ -150,8 +157,8 @@ def rebalance(
         if request.goal not in ("pack", "spread"):  # the verifier does not know these tiers
             premises, limit = round_.premises, options.time_limit
             answer = with_certificates(answer, snapshot, premises, answer.movable, limit, try_proposal)
-        if with_execution:
-            execution = execution_in_time(answer, snapshot, round_.move_cluster, options, timetable)
+        if execution_of is not None:
+            execution = execution_of(answer, snapshot, round_.move_cluster, options, timetable)
             answer = answer.model_copy(update={"execution": execution})
         return timed(answer)
 
