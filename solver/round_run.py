@@ -94,6 +94,10 @@ _DIAGNOSIS_SHARE: Final = 0.13
 # With a late baseline, output is estimated as a multiple of the time for indexing and classes: the first
 # number, plus the second times the plan's entries for each pod of the cluster.
 _OUTPUT_PER_PREPARATION: Final = (0.45, 0.8)
+# It is at least this multiple of the time to pass a plan through the filters, once that is measured.
+_OUTPUT_PER_DECODING: Final = 4.0
+# It takes this many times as long if greedy's plan is described and printed too.
+_BOTH_PLANS_FACTOR: Final = 1.25
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 _BACKGROUND_NICENESS: Final = 10
@@ -135,6 +139,7 @@ class RoundRun:
         self._needs_greedy_plan = False
         self.end_of_diagnosis = NEVER  # greedy alone has no time limit
         self._n_evictions = 0  # in the best plan so far
+        self._decoding_seconds = 0.0
         self._indexing_seconds = self._preparing_seconds = self._time.elapsed
         self._stages = StageTimes(self._indexing_seconds)
         self.baseline = BaselineRun(self._cluster, self._time, self._stages, listener)
@@ -173,6 +178,9 @@ class RoundRun:
                     self._end_of_search,
                 )
         self._preparing_seconds = self._time.elapsed
+        # Devices make the replay slow, which shows in the time for classes but not in that for indexing.
+        end = Deadline(self._time.start + options.time_limit).reserving(self._preparing_seconds)
+        self.end_of_diagnosis = min(self.end_of_diagnosis, end)
         return task
 
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
@@ -412,8 +420,9 @@ class RoundRun:
             cluster, candidate, self._time.options.prefer, interrupted=self._interrupted
         )
 
-    def _end_of_search(self, value: ObjectiveVector | None = None) -> Deadline:
+    def _end_of_search(self, value: ObjectiveVector | None = None, decoding_seconds: float = 0.0) -> Deadline:
         """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
+        self._decoding_seconds = decoding_seconds
         if value is not None:
             self._n_evictions = sum(tier.value for tier in value.tiers if tier.name.startswith("evicted"))
         end = self._time.end_of_search(self._audit.seconds, value)
@@ -432,7 +441,11 @@ class RoundRun:
             return self._greedy_output_seconds
         fixed, for_entries = _OUTPUT_PER_PREPARATION
         n_entries = len(self._cluster.pending) + 2 * self._n_evictions  # an eviction has two steps
-        return self._preparing_seconds * (fixed + for_entries * n_entries / max(len(self._cluster.pods), 1))
+        seconds = self._preparing_seconds * (
+            fixed + for_entries * n_entries / max(len(self._cluster.pods), 1)
+        )
+        seconds = max(seconds, _OUTPUT_PER_DECODING * self._decoding_seconds)
+        return seconds * (_BOTH_PLANS_FACTOR if self._needs_greedy_plan else 1)
 
     @cached_property
     def _greedy_output_seconds(self) -> float:

@@ -133,6 +133,7 @@ class ArraySearch:
         self._loaded: Outcome | None = None  # the last plan that local search knows
         self._decoded: Solution | None = None  # the last solution that was decoded
         self._decoding_per_step = _DECODING_PER_STEP
+        self.last_decoding_seconds = 0.0
         self._decoded_at, self._decoding_interval = monotonic(), _DECODING_INTERVAL
         self._end = state.deadline  # `refresh_costs` shortens the state's deadline, to leave time to decode
 
@@ -274,7 +275,8 @@ class ArraySearch:
         attempt = decode(local.model, solution.assignment, local.pinned, state.incumbent.best)
         self._decoded = solution
         is_valid = self._offer_if_valid(attempt)
-        self._decoding_per_step = (monotonic() - start) / max(len(attempt.moves), 1)
+        self.last_decoding_seconds = monotonic() - start
+        self._decoding_per_step = self.last_decoding_seconds / max(len(attempt.moves), 1)
         longer = min(2 * self._decoding_interval, _MAX_DECODING_INTERVAL)
         self._decoding_interval = longer if is_valid else _DECODING_INTERVAL
         if not is_valid:  # keep its valid steps, and let the filters place the rejected pods

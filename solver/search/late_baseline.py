@@ -24,13 +24,13 @@ class LateBaseline(NamedTuple):
     """A baseline that may arrive during the search of `problem`.
 
     Once it is not `is_busy`, `result` returns its outcome and the tiers of that. `deadline` returns the end
-    of the search, given the tiers of its best plan; the estimate improves when greedy has finished.
+    of the search, given the tiers of its best plan and the seconds that decoding the last one took.
     """
 
     problem: Problem
     is_busy: Callable[[], bool]
     result: Callable[[], tuple[Outcome, ObjectiveVector]]
-    deadline: Callable[[ObjectiveVector], Deadline]
+    deadline: Callable[[ObjectiveVector, float], Deadline]
 
 
 def problem_to_search_at_once(

@@ -181,7 +181,8 @@ class RoundSearch:
             for tier, cost in zip(incumbent.valuation.tiers, self.state.costs, strict=True)
         )
         with uninterrupted():
-            end = self.baseline.deadline(replace(incumbent.valuation, tiers=tuple(values)))
+            value = replace(incumbent.valuation, tiers=tuple(values))
+            end = self.baseline.deadline(value, self._arrays.last_decoding_seconds)
         self._arrays.end_by(end)
         self._end = end
 

@@ -1,6 +1,7 @@
 """Greedy's estimated end decides how long the search goes on, and whether the limit is called too short."""
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -71,3 +72,11 @@ def test_search_goes_on_until_greedy_can_end():
     with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
         run.baseline.task = SlowGreedy()
         assert run._end_of_search().at == pytest.approx(100, abs=1)  # noqa: SLF001
+
+
+def test_search_ends_earlier_if_decoding_is_slow():
+    options = replace(OPTIONS, time_limit=100)
+    with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
+        run.baseline.task = SimpleNamespace(is_busy=True, close=lambda: None)
+        ends = [run._end_of_search(None, seconds).at for seconds in (1, 2)]  # noqa: SLF001
+    assert ends[0] - ends[1] == pytest.approx(8)
