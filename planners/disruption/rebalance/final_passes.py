@@ -5,6 +5,7 @@ The steps after the search grow with the round as indexing does, so they are est
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....solver.timetable import preference_seconds
@@ -13,6 +14,8 @@ from .separation import separated
 from .soft_constraints import with_soft_constraints
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
+
     from ....encoders.problem import Problem
     from ....solver.plans.outcome import Outcome
     from ...timetable import PlannerTimetable
@@ -48,33 +51,26 @@ def search_seconds(timetable: PlannerTimetable) -> float:
 def with_preferences(
     problem: Problem, plan: Outcome, prefer: str, seconds: float, timetable: PlannerTimetable
 ) -> Outcome:
-    """Search for some seconds for the lowest cost of preferences, if that leaves time for `reordered`."""
-    if seconds <= 0:
-        return plan
-    fixed_seconds = _pass_seconds(problem, plan, timetable)
-    better = timetable.if_time(
-        "apply the pods' preferences",
-        lambda: with_soft_constraints(problem, plan, prefer, seconds),
-        fixed_seconds,
-        timetable.before_output.reserving(fixed_seconds),
-    )
-    return better or plan
+    """Search for some seconds for the lowest cost of preferences, if there is time."""
+    search = partial(with_soft_constraints, problem, plan, prefer, seconds)
+    return _edited("apply the pods' preferences", search, problem, plan, timetable) if seconds > 0 else plan
 
 
 def with_replicas_separated(
     problem: Problem, plan: Outcome, baseline: Outcome, seconds: float, timetable: PlannerTimetable
 ) -> Outcome | None:
     """Return the plan with further moves that separate replicas, if any are found in time."""
-    if seconds <= 0:
-        return None
-    fixed_seconds = _pass_seconds(problem, plan, timetable)
-    better = timetable.if_time(
-        "separate replicas",
-        lambda: separated(problem, plan, baseline, seconds),
-        fixed_seconds,
-        timetable.before_output.reserving(fixed_seconds),
-    )
+    search = partial(separated, problem, plan, baseline, seconds)
+    better = _edited("separate replicas", search, problem, plan, timetable) if seconds > 0 else plan
     return None if better is plan else better
+
+
+def _edited(
+    purpose: str, search: Callable[[], Outcome], problem: Problem, plan: Outcome, timetable: PlannerTimetable
+) -> Outcome:
+    """Return the result of a pass, or the same plan if the pass would leave no time for `reordered`."""
+    seconds = _pass_seconds(problem, plan, timetable)
+    return timetable.if_time(purpose, search, seconds, timetable.before_output.reserving(seconds)) or plan
 
 
 def reordered(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> Outcome:
