@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ..solver.deadline import Deadline, OutOfTime, monotonic, peek_clock
-from ..solver.lateness import ShortLimitNotice, sufficient_limit
+from ..solver.lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, sufficient_limit
 from ..solver.work import is_metering
 
 if TYPE_CHECKING:
@@ -16,9 +16,6 @@ T = TypeVar("T")
 
 # A step of at most this length runs however late it is, so that small answers are always complete.
 _QUICK_SECONDS: Final = 1.5
-# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
-_LATE_SHARE: Final = 0.1
-_LATE_SECONDS: Final = 2.0
 
 
 def at_least_quick(deadline: Deadline) -> Deadline:
@@ -67,7 +64,7 @@ class PlannerTimetable:
         # With too little time, the plan is small, and so is its output.
         self.output_seconds = min(output_seconds, max(self.time_limit - self.elapsed, 0) / 2)
         needed_seconds = self.elapsed + first_plan_seconds + output_seconds
-        if needed_seconds > max(self.time_limit, _LATE_SECONDS) and not is_metering():
+        if needed_seconds > max(self.time_limit, LATE_SECONDS) and not is_metering():
             self._notice.show(needed_seconds)
 
     def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
@@ -89,7 +86,7 @@ class PlannerTimetable:
         notes = []
         if self._omitted:
             notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}")
-        if self.elapsed > (1 + _LATE_SHARE) * self.time_limit + _LATE_SECONDS and not is_metering():
+        if clearly_exceeds(self.elapsed, self.time_limit) and not is_metering():
             notes.append(
                 f"the time limit of {self.time_limit:g} s was exceeded by steps that always finish, such as "
                 f"indexing and the replay; raise it to {sufficient_limit(self.elapsed)} s"

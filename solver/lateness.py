@@ -17,6 +17,14 @@ SEARCH_STAGE: Final = "the search"
 # The estimate leaves out greedy's later passes and the search, so a limit that would do is this much longer.
 _LIMIT_MARGIN: Final = 2.0
 _LIMIT_STEP_SECONDS: Final = 10
+# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
+_LATE_SHARE: Final = 0.1
+LATE_SECONDS: Final = 2.0
+
+
+def clearly_exceeds(seconds: float, time_limit: float) -> bool:
+    """Whether a run of some seconds is reported as late."""
+    return seconds > (1 + _LATE_SHARE) * time_limit + LATE_SECONDS
 
 
 def sufficient_limit(fixed_seconds: float) -> int:

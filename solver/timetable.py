@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import has_spare_core
+from .lateness import clearly_exceeds
 from .work import is_metering, metering
 
 if TYPE_CHECKING:
@@ -36,9 +37,6 @@ _AFTER_DIAGNOSIS_PER_INDEXING: Final = 2.5
 _PRESENTING_SHARE: Final = 0.55
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
-# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
-_LATE_SHARE: Final = 0.1
-_LATE_SECONDS: Final = 2.0
 
 
 def preference_seconds(time_limit: float) -> float:
@@ -72,8 +70,7 @@ class Timetable:
 
     def is_late_after(self, seconds: float) -> bool:
         """Whether a run of some seconds clearly exceeds the time limit."""
-        tolerated = (1 + _LATE_SHARE) * self.options.time_limit + _LATE_SECONDS
-        return self.options.work_limit is None and seconds > tolerated
+        return self.options.work_limit is None and clearly_exceeds(seconds, self.options.time_limit)
 
     @property
     def output_seconds(self) -> float:
