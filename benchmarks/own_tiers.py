@@ -38,7 +38,7 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
 
     with ks.tier("carbon", "min", carbon, encode):
         tier = ks.compare(cluster, time_limit=seconds).comparison.tiers[-1]
-    gap = float("nan") if tier.bound is None else tier.optimal / tier.bound - 1
+    gap = tier.optimal / tier.bound - 1 if tier.bound else float("nan")
     return {"greedy": tier.greedy, "value": tier.optimal, "gap": gap}
 
 
