@@ -5,15 +5,16 @@ preemptor still fits. Preemptors with equal priority and requests get the same r
 between their attempts. For each node, the cache stores whether the preemptor can fit and the cost of the
 victims.
 
-An entry is recomputed on demand after the node's potential victims, its nominated pods or its *forced victim*
-have changed. A forced victim is a pod that must leave because of another filter, such as a host port conflict
-(see `dry_runs`).
+An entry is recomputed on demand after the node's potential victims, nominated pods, capacities or
+*forced victim* have changed. A forced victim is a pod that must leave because of another filter, such as a
+host port conflict (see `dry_runs`).
 
 In array shapes, N counts all nodes, K the nodes of one call, M their potential victims and R the requested
 resources. A victim's *position* is the index of its node among the K nodes. A *moment* is a point in a log of
 changed nodes (`DirtyNodes`).
 """
 
+from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -80,14 +81,14 @@ class CapacityDryRuns:
         One row for each field of `CandidateCost`; valid for the nodes in `evicts`.
     """
 
-    __slots__ = ("_forced", "_moment", "_versions", "costs", "evicts", "fits")
+    __slots__ = ("_capacities", "_inputs", "_moment", "costs", "evicts", "fits")
 
-    def __init__(self, n_nodes: int) -> None:
-        # For each node, the `PotentialVictims.versions` entry and the forced victim for which its result was
-        # computed. Version 0 marks a result as stale.
-        self._versions: Ints = np.zeros(n_nodes, dtype=np.int64)
+    def __init__(self, n_nodes: int, capacities: tuple[NodeCapacity, ...]) -> None:
+        self._capacities = capacities  # holding them keeps the ids in the key of `shared_runs` valid
+        # For each node, what its result was computed for: the `PotentialVictims.versions` entry, the forced
+        # victim, and the spare amount of each capacity. Version 0 marks a result as stale.
+        self._inputs: Ints = np.zeros((2 + len(capacities), n_nodes), dtype=np.int64)
         self._moment = NEVER
-        self._forced: Ints = np.full(n_nodes, -1, dtype=np.int64)
         self.fits: Bools = np.zeros(n_nodes, dtype=np.bool_)
         self.evicts: Bools = np.zeros(n_nodes, dtype=np.bool_)
         self.costs: Ints = np.zeros((len(CandidateCost._fields), n_nodes), dtype=np.int64)
@@ -97,20 +98,24 @@ class CapacityDryRuns:
         log = attempt.state.nominations.dirty_nodes
         changed_nominations = log.since(self._moment)
         # The log does not reach back far enough, so any node may have changed.
-        if changed_nominations is None:
-            self._versions[:] = 0
-        else:
-            self._versions[changed_nominations] = 0
+        self._inputs[0, slice(None) if changed_nominations is None else changed_nominations] = 0
         self._moment = log.moment
         attempt.victims.prepare(attempt.state, attempt.pdb_tracker, nodes)
-        stale = (self._versions[nodes] != attempt.victims.versions[nodes]) | (self._forced[nodes] != forced)
+        stale = np.zeros(len(nodes), dtype=np.bool_)
+        inputs = attempt.victims.versions[nodes], forced, *(each.spare[nodes] for each in attempt.capacities)
+        for stored, current in zip(self._inputs, inputs, strict=True):
+            stale |= stored[nodes] != current
+            stored[nodes] = current
         nodes, forced = nodes[stale], forced[stale]
         if not nodes.size:
             return
-        self.fits[nodes], victims = _dry_run(attempt, nodes, forced)
-        self._versions[nodes] = attempt.victims.versions[nodes]
-        self._forced[nodes] = forced
-        self.evicts[nodes] = False
+        self.fits[nodes] = self.evicts[nodes] = False
+        # Protected pods rule out many nodes, whose other pods need not be listed.
+        freed = attempt.victims.evictable_usage  # the last row is the number of evictable pods
+        spare = spare_capacity(attempt, freed, nodes)
+        has_capacity = np.logical_and.reduce(spare >= 0) & (freed[-1].take(nodes) > 0)
+        nodes, forced, spare = nodes[has_capacity], forced[has_capacity], spare.compress(has_capacity, axis=1)
+        self.fits[nodes], victims = _dry_run(attempt, nodes, forced, spare)
         if victims.pods.size:
             self._record_costs(attempt.state.cluster, nodes, victims)
 
@@ -141,23 +146,22 @@ class CapacityDryRuns:
 def shared_runs(
     cache: "dict[Hashable, CapacityDryRuns]", attempt: DryRunInputs, *, forcing: bool
 ) -> CapacityDryRuns:
-    """Return the cached runs of preemptors with the same priority and requests.
+    """Return the cached runs of preemptors with the same priority, requests and kinds of capacities.
 
-    A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. A
-    class with forced victims (`forcing`) or with extra capacities gets a separate entry, so that it does
-    not invalidate the results of other classes.
+    A preemptor that is itself nominated gets uncached runs, because it must ignore its own nomination. Those
+    with forced victims (`forcing`) get a separate entry, so that they do not invalidate the others' results.
     """
     cluster, requests = attempt.state.cluster, attempt.requests
+    new_runs = partial(CapacityDryRuns, cluster.n_nodes, attempt.capacities)
     if attempt.i in attempt.state.nominated:
-        return CapacityDryRuns(cluster.n_nodes)
-    info = cluster.pods[attempt.i]
-    own_class = info.cls if forcing or attempt.capacities else None
-    key: Hashable = info.priority, tuple(requests.rows), tuple(requests.amounts), own_class
-    return recently_used(cache, key, lambda: CapacityDryRuns(cluster.n_nodes), _MAX_CLASSES)
+        return new_runs()
+    priority, kinds = cluster.pods[attempt.i].priority, (id(each.usage) for each in attempt.capacities)
+    key: Hashable = priority, tuple(requests.rows), tuple(requests.amounts), forcing, *kinds
+    return recently_used(cache, key, new_runs, _MAX_CLASSES)
 
 
-def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, VictimList]:
-    """Remove all evictable pods from some nodes, then reprieve as many as possible.
+def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints, spare: Ints) -> tuple[Bools, VictimList]:
+    """Reprieve as many pods as possible on some nodes, given their `spare_capacity` without any of them.
 
     Returns
     -------
@@ -167,12 +171,10 @@ def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, V
         The victims on the nodes where the preemptor fits.
     """
     requests = attempt.requests
-    freed = attempt.victims.evictable_usage  # the last row is the number of evictable pods
     potential = attempt.victims.on(nodes)
     pods, positions = potential.pods, potential.positions
     usage = attempt.state.cluster.usage.take(pods, axis=0).T[requests.row_index]
-    spare = spare_capacity(attempt, freed, nodes)
-    n_evictable = freed[-1].take(nodes)
+    n_evictable = attempt.victims.evictable_usage[-1].take(nodes)
     if len(usage) and not np.count_nonzero(spare[-1] < n_evictable):  # usually no node lacks pod slots
         usage, spare = np.ascontiguousarray(usage), spare[:-1]
     else:
@@ -187,7 +189,7 @@ def _dry_run(attempt: DryRunInputs, nodes: Ints, forced: Ints) -> tuple[Bools, V
     # A node is usable if it has no forced victim, or if that victim is among the evictable pods.
     usable = forced < 0
     usable[positions[is_forced]] = True
-    fits: Bools = usable & (n_evictable > 0) & np.logical_and.reduce(spare >= 0)
+    fits: Bools = usable & np.logical_and.reduce(spare >= 0)
     is_victim = fits[positions]
     may_stay = (is_victim & ~is_forced).nonzero()[0]
     _reprieve(is_victim, may_stay, positions, usage, spare)

@@ -61,7 +61,7 @@ class NodeCapacity(NamedTuple):
     nodes : bool[N]
         The nodes on which the filter behaves like this, whichever pods are removed.
     usage : int64[P]
-        How much each pod takes; not negative.
+        How much each pod takes; not negative. Preemptors share results if this is the same object.
     spare : int64[N]
         The amount left after adding the incoming pod and the nominated pods; negative if they do not fit.
     """
