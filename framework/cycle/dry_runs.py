@@ -24,7 +24,6 @@ from ..plugins.node_resources_fit import NodeResourcesFit
 from .candidate_cost import CandidateCost
 from .capacity_dry_runs import DryRunInputs, fits_without_victims, shared_runs
 from .group_victims import nodes_with_atomic_groups
-from .importance import importance_of
 from .potential_victims import potential_victims
 from .quick_rejection import pods_with_node_positions, rejected_after_removal
 
@@ -183,8 +182,7 @@ def relevant_victims(
     """List pod i's potential victims that matter to a filter, with their nodes' positions."""
     if relevant is None:
         return _NONE, _NONE
-    cluster = state.cluster
-    lower = relevant.pods[importance_of(cluster).priorities[relevant.pods] < cluster.pods[i].priority]
+    lower = relevant.below(state.cluster, state.cluster.pods[i].priority)
     return pods_with_node_positions(lower, state.node_of[lower].astype(np.int64), nodes)
 
 

@@ -13,7 +13,6 @@ from ..plugins import Scope
 from ..plugins.node_resources_fit import NodeResourcesFit
 from .capacity_dry_runs import fits_without_victims
 from .dry_runs import inputs_of
-from .importance import importance_of
 
 if TYPE_CHECKING:
     from ..state.state import State
@@ -44,8 +43,7 @@ def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "Pd
         return True
     # A pod must also pass without the nominated pods. If no victim matters to a filter, its verdict is final.
     relevant = framework.relevant_pods(cycle) if others else None
-    priorities = importance_of(cluster).priorities
-    if relevant is not None and np.count_nonzero(priorities[relevant.pods] < priorities[i]):
+    if relevant is not None and len(relevant.below(cluster, cluster.pods[i].priority)):
         return False
     for plugin, data in others:
         nodes &= plugin.passing(data, state, i)

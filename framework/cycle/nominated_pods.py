@@ -9,16 +9,18 @@ and K a subset of the nodes or pods.
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go (RunFilterPluginsWithNominatedPods).
 """
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 import numpy as np
 
-from ..definitions.arrays import Ints
+from ..definitions.arrays import Bools, Ints
 from ..plugins.base import FilterPlugin, Verdicts
 from ..plugins.node_resources_fit import NodeResourcesFit
+from .importance import importance_of
 from .node_filter import NO_CHANGES, verdicts_after
 
 if TYPE_CHECKING:
+    from ..index.cluster import Cluster
     from ..state.state import State
     from .cycle_state import CycleState
 
@@ -28,34 +30,60 @@ class RelevantPods(NamedTuple):
 
     Attributes
     ----------
-    pods : int64[K]
-        Ascending.
+    listed : int64[K]
+        Distinct, and not in the `mask`.
+    mask : bool[P] or None
+        Further pods. Filters to which most pods matter share such a mask among all classes.
     filters : frozenset of str
         The filters to which some pods matter.
     """
 
-    pods: Ints
+    listed: Ints
+    mask: Bools | None
     filters: frozenset[str]
 
     @classmethod
     def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
         """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
-        pods_by_filter: dict[str, Ints] = {}
+        lists: list[Ints] = [np.zeros(0, dtype=np.int64)]
+        mask: Bools | None = None
+        filters = set()
         for plugin, data in cycle.active_filters:
-            if isinstance(plugin, NodeResourcesFit) or plugin.name in without:
+            is_ignored = isinstance(plugin, NodeResourcesFit) or plugin.name in without
+            if is_ignored or (pods := plugin.concerned(data)) is None:
                 continue
-            pods = plugin.concerned(data)  # a mask, a list of pods, or None
-            if pods is not None:
-                is_mask = pods.dtype == np.bool_
-                pods_by_filter[plugin.name] = (
-                    np.flatnonzero(pods) if is_mask else pods.astype(np.int64, copy=False)
-                )
-        if not pods_by_filter:
+            filters.add(plugin.name)
+            if pods.dtype == np.bool_:
+                mask = cast("Bools", pods if mask is None else mask | pods)
+            else:
+                lists.append(pods.astype(np.int64, copy=False))
+        if not filters:
             return None
         # The arrays consist of long sorted runs, which a stable sort merges quickly.
-        merged = np.sort(np.concatenate(list(pods_by_filter.values())), kind="stable")
-        distinct = merged[np.diff(merged, prepend=-1) > 0]
-        return cls(distinct, frozenset(pods_by_filter))
+        merged = np.sort(np.concatenate(lists), kind="stable")
+        is_new = np.ones(len(merged), dtype=np.bool_) if mask is None else ~mask[merged]
+        is_new[1:] &= merged[1:] != merged[:-1]
+        return cls(merged[is_new], mask, frozenset(filters))
+
+    @property
+    def nbytes(self) -> int:
+        """The most memory that it holds."""
+        return self.listed.nbytes + (0 if self.mask is None else self.mask.nbytes)
+
+    def below(self, cluster: "Cluster", priority: int) -> Ints:
+        """Return those of a lower priority."""
+        priorities = importance_of(cluster).priorities
+        lower = self.listed[priorities[self.listed] < priority]
+        if self.mask is None:
+            return lower
+        return np.concatenate((lower, np.flatnonzero(self.mask & (priorities < priority))))
+
+    def competitors(self, state: "State", i: int) -> tuple[Ints, Ints]:
+        """Return those that are pod i's competitors, and their nodes."""
+        nominations, pods = state.nominations, self.listed
+        if self.mask is not None:
+            pods = np.concatenate((pods, nominations.among(self.mask)))
+        return nominations.competitors_among(i, pods)
 
 
 class NominatedPods:
@@ -80,7 +108,7 @@ class NominatedPods:
         self.usage = state.nominations.competing_usage(i)
         self.filters: frozenset[str] = frozenset()
         if relevant is not None:
-            pods, nodes = state.nominations.competitors_among(i, relevant.pods)
+            pods, nodes = relevant.competitors(state, i)
             if pods.size:
                 self.filters = relevant.filters
                 self._nodes: Ints = np.bincount(nodes).nonzero()[0]

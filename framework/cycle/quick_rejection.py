@@ -85,7 +85,7 @@ def relevant_nominees(
     """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
     if relevant is None or not state.nominated:
         return _NONE, _NONE
-    return pods_with_node_positions(*state.nominations.competitors_among(i, relevant.pods), nodes)
+    return pods_with_node_positions(*relevant.competitors(state, i), nodes)
 
 
 def pods_with_node_positions(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:

@@ -43,8 +43,8 @@ if TYPE_CHECKING:
     from ..state.state import State
     from .capacity_dry_runs import CapacityDryRuns
 
-_MAX_RELEVANT_PODS: Final = 2**21
-"""The number of pods that `Framework.relevant_pods` caches over all classes before it is cleared."""
+_MAX_RELEVANT_BYTES: Final = 2**24
+"""The memory that `Framework.relevant_pods` caches over all classes before it is cleared."""
 
 
 class _LatestPreFilter(NamedTuple):
@@ -288,10 +288,10 @@ class Framework:
             *(p.name for p, _ in cycle.active_filters if p.name not in without),
         )
         if key not in self._relevant:
-            if self._relevant_size > _MAX_RELEVANT_PODS:
+            if self._relevant_size > _MAX_RELEVANT_BYTES:
                 self.forget_pods()
             relevant = self._relevant[key] = RelevantPods.of(cycle, without)
-            self._relevant_size += 0 if relevant is None else len(relevant.pods)
+            self._relevant_size += 0 if relevant is None else relevant.nbytes
         return self._relevant[key]
 
     def class_view(self, state: "State", i: int) -> ClassView | None:

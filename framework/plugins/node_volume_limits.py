@@ -33,6 +33,7 @@ import numpy as np
 
 from ..definitions import names
 from ..definitions.status import Code
+from ..index.caches import Dependency, cached
 from ..index.shortfalls import Shortfall
 from ..volumes.attachments import Attached, PodAttachments, attachments_of
 from ..volumes.pod_volumes import NOTHING, uses_of, volume_counts, with_volumes
@@ -40,6 +41,7 @@ from .base import FilterPlugin, NodeCapacity, Verdicts
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Bools, Ints
+    from ..index.cluster import Cluster
     from ..state.state import State
 
 REASON: Final = "node(s) exceed max volume count"
@@ -176,7 +178,8 @@ class NodeVolumeLimits(FilterPlugin):
         """
         cluster = self.cluster
         n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
-        nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster).nonzero()[0])
+        nominations = state.nominations
+        nominees, nominee_nodes = nominations.competitors_among(i, nominations.among(with_volumes(cluster)))
 
         def arriving(amounts: "Ints") -> "Ints":
             """Sum an amount per pod over each node's nominated pods."""
@@ -191,7 +194,7 @@ class NodeVolumeLimits(FilterPlugin):
             # passes, like a resource that no pod uses.
             return NodeCapacity(
                 nodes=stays_below_limit,
-                usage=np.zeros(len(cluster.pods), dtype=np.int64),
+                usage=_no_usage(cluster),
                 spare=np.zeros_like(headroom),
             )
 
@@ -331,3 +334,8 @@ class NodeVolumeLimits(FilterPlugin):
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason: the node is full, or a driver is missing."""
         return (REASON,) if verdict == _FULL else (ABSENT.format(driver=fork.absent[0]),)
+
+
+@cached(Dependency.PODS, any_queue=True)
+def _no_usage(cluster: "Cluster") -> "Ints":
+    return np.zeros(len(cluster.pods), dtype=np.int64)

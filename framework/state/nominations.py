@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
-from ..definitions.arrays import Ints
+from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached, recently_used
 from .dirty_nodes import DirtyNodes
 
@@ -153,6 +153,10 @@ class Nominations:
     def competitors_by_node(self, i: int) -> dict[int, list[int]]:
         """Return the pods of `competitors_on` for every node that has any, in input order."""
         return {n: pods for n in sorted(self._pods_on) if (pods := self.competitors_on(i, n).pods)}
+
+    def among(self, mask: Bools) -> Ints:
+        """Return the nominated pods that are in a mask (bool[P])."""
+        return np.flatnonzero(mask & (self._node_array >= 0))
 
     def competitors_among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return those of `pods` that are pod i's competitors, and their nodes; int64[K] both."""

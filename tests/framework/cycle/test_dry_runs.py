@@ -336,7 +336,7 @@ def test_relevant_pods_cache_is_per_class_and_cleared_above_its_limit(monkeypatc
     def relevant_pods(i):
         return framework.relevant_pods(framework.pre_filter(state, i))
 
-    monkeypatch.setattr(runtime, "_MAX_RELEVANT_PODS", 1)
+    monkeypatch.setattr(runtime, "_MAX_RELEVANT_BYTES", 1)
     first = relevant_pods(0)
     assert relevant_pods(1).pods.tolist() == [1]  # the cache held one pod, which is within the limit
     assert relevant_pods(0) is first
