@@ -111,7 +111,8 @@ def limit(problem: Problem, cls: PodClass) -> Ints | None:
     max_pods: Ints = problem.max_slots
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
-            fitting = problem.max_free[r] // request  # negative on an overcommitted node
+            free = problem.max_free[r]  # negative on an overcommitted node
+            fitting = free >= request if cls.size == 1 else free // request  # a division is much slower
             if r in cls.served_by_devices:  # no limit on the nodes where DRA devices provide the resource
                 fitting = np.where(cls.served_by_devices[r], max_pods, fitting)
             max_pods = np.minimum(max_pods, fitting)

@@ -322,7 +322,7 @@ class DeviceProblem:
                 kind_key = device.number
             else:
                 taints = tuple((taint.key, taint.value, taint.effect) for taint in device.taints)
-                access = None if accessible_nodes is None else accessible_nodes.tobytes()
+                access = None if accessible_nodes is None else np.packbits(accessible_nodes).tobytes()
                 kind_key = (
                     device.content,
                     taints,
@@ -351,8 +351,8 @@ class DeviceProblem:
 
     def _accessible_nodes(self, device: Device) -> Bools | None:
         """Return the nodes that the node selectors of a device and its slice allow; None for all."""
-        masks = [mask for mask in (device.slice.nodes, device.nodes) if mask is not None]
-        return np.logical_and.reduce(masks) if masks else None
+        of_slice, own = device.slice.nodes, device.nodes
+        return of_slice if own is None else own if of_slice is None else of_slice & own
 
     def _visible_devices(self) -> dict[int, tuple[Device, tuple[int, ...]]]:
         """Return each visible device with the nodes that see it, ignoring outdated pool generations."""

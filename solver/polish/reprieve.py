@@ -137,6 +137,7 @@ class _NodeCheck:
                     if isinstance(pod, int):  # other consumers, such as pod groups, are names
                         self._devices.setdefault(pod, {})[key] = allocation
         apply_moves(cluster, self._state, (move for move in outcome.moves if not isinstance(move, Bind)))
+        self._demand: dict[int, list[int]] = {}  # of each node's new pods, by resource
         self._new: dict[int, list[int]] = {}  # the newly placed pods of each node
         for pod, node in outcome.placed.items():
             self._new.setdefault(node, []).append(pod)
@@ -169,15 +170,20 @@ class _NodeCheck:
         """Whether the victim's node has the resources for it and for the new pods."""
         cluster, node = self._cluster, self._cluster.pods[victim].initial_node
         free = cluster.allocatable[:, node] - self._state.requested[:, node] - cluster.usage[victim]
-        total_demand = [0] * len(free)  # by resource
+        if node not in self._demand:
+            self._demand[node] = self._total_demand(node)
+        pairs = zip(self._demand[node], free.tolist(), strict=True)
+        return all(total <= max(available, 0) for total, available in pairs)
+
+    def _total_demand(self, node: int) -> list[int]:
+        cluster = self._cluster
+        total_demand = [0] * len(cluster.resources)
         for pod in self._new.get(node, ()):
             if device_backed_resources(cluster, pod):  # these may come from devices instead of the node
                 continue
             if demand := resource_demand(cluster, pod):  # None if the pod's profile checks no resources
                 total_demand = [total + amount for total, amount in zip(total_demand, demand, strict=True)]
-        return all(
-            total <= max(available, 0) for total, available in zip(total_demand, free.tolist(), strict=True)
-        )
+        return total_demand
 
     def _rejected(self, node: int, chosen: Mapping[str, Allocation]) -> set[int]:
         """Return the node's new pods that a filter rejects, and leave the state unchanged.
