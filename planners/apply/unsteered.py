@@ -6,6 +6,7 @@ warns if the victims of a plan would preempt other pods in turn.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby
 from typing import TYPE_CHECKING, Final
@@ -38,6 +39,7 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import SolvedRound
 
 _MIN_CASCADE_SECONDS: Final = 1.0
+_CASCADE_SECONDS_PER_POD: Final = 3e-5  # for indexing the cluster again, before the first cycle
 _CYCLE_WORK: Final = 16  # the units that one scheduling cycle reports to `checkpoint`
 
 
@@ -133,11 +135,10 @@ def cascade_notes(solved: SolvedRound, deadline: Deadline = NEVER) -> tuple[str,
     if not keys:
         return ()
     deadline = max(deadline, Deadline.after(_MIN_CASCADE_SECONDS))
-    try:
-        with deadline.enforced():
+    preemption = f"{len(keys)} of the victims outrank running pods, and may preempt them in turn"
+    if deadline.remaining > _CASCADE_SECONDS_PER_POD * len(before.pods):
+        with suppress(OutOfTime), deadline.enforced():
             preemption = _first_cascade(solved, keys, deadline.enforcing())
-    except OutOfTime:
-        preemption = f"{len(keys)} of the victims outrank running pods, and may preempt them in turn"
     return (f"once recreated, {preemption}; the plan does not count such evictions",) if preemption else ()
 
 

@@ -201,4 +201,5 @@ def test_the_warning_of_further_preemption_is_a_guess_if_no_time_is_left(monkeyp
     solved = api.solve_round(contested(), replace(OPTIONS, work_limit=0.1))
     assert "would preempt" in unsteered.cascade_notes(solved)[0]
     monkeypatch.setattr(unsteered, "_MIN_CASCADE_SECONDS", 0.0)
+    monkeypatch.setattr(unsteered, "with_replacements", pytest.fail)
     assert "may preempt them in turn" in unsteered.cascade_notes(solved, Deadline(0.0))[0]
