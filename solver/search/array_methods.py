@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 _SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
-# The time for a first solution while greedy's plan is missing, so that it can beat that in every tier.
+# The time for a first solution while greedy's plan is missing, so that it can beat that in every tier. It
+# gets one sweep however late it is: if greedy's plan wins, the output is built a second time.
 _SWEEPS_WITHOUT_GREEDY: Final = 4
 
 
@@ -75,13 +76,15 @@ class LocalSearchMethod(Method):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Build a first solution, or improve the best one; return whether another turn may gain."""
-        budget = deadline.remaining
+        budget, min_seconds = deadline.remaining, 0.0
         if self.state.is_core_lent() and not self._arrays.has_constructed:
-            budget = _SWEEPS_WITHOUT_GREEDY * self.state.sweep_seconds
+            min_seconds = self.state.sweep_seconds
+            budget = _SWEEPS_WITHOUT_GREEDY * min_seconds
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self.unavailable = not is_compiling()  # if no compiler runs, waiting will not help
             return True  # a later turn may gain; `applies` says whether there is one
-        deadline = min(Deadline.after(budget), self.state.deadline)  # starting the engines does not count
+        # Starting the engines does not count.
+        deadline = Deadline.after(max(min(budget, self.state.deadline.remaining), min_seconds))
         improved = False
         with search_lock_released():
             if self._arrays.has_constructed:

@@ -3,6 +3,8 @@
 import os
 import threading
 from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
 
 import pytest
 from support.assertions.plans import AMPLE_SECONDS, OPTIONS
@@ -14,7 +16,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.checkpoints import checkpoint
 from kubestow.models.errors import KubestowError
 from kubestow.solver import api, finishing, round_run
-from kubestow.solver.deadline import use_clock
+from kubestow.solver.deadline import Deadline, use_clock
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod
@@ -115,6 +117,19 @@ def test_plan_is_finished_while_greedy_runs_and_replaced_if_greedy_is_better(mon
     monkeypatch.setattr(round_run, "replay", recording)
     assert len(api.solve(SNAPSHOT, THREE_WORKERS).placed()) == expected
     assert replayed == [0, expected]
+
+
+def test_first_solution_gets_a_sweep_after_the_deadline_while_greedy_runs():
+    now, deadlines = 100.0, []
+    local = SimpleNamespace(
+        improvements=0, best=None, construct=lambda hint, deadline: deadlines.append(deadline)
+    )
+    for is_greedy_running in (True, False):
+        state = Mock(deadline=Deadline(now - 5), sweep_seconds=2.0)
+        state.is_core_lent.return_value = is_greedy_running
+        with use_clock(lambda: now):
+            LocalSearchMethod(state, Mock(local=local, has_constructed=False)).run(0, state.deadline)
+    assert deadlines == [Deadline(now + 2), Deadline(now)]
 
 
 def test_plan_is_not_built_if_a_better_greedy_ends_while_it_is_polished(monkeypatch):
