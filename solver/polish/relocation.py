@@ -34,11 +34,12 @@ from ..preferences.search import PreferenceSearch, kernel_for
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
 
+    from numpy.typing import NDArray
+
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools
     from ...framework.dra.allocation import Allocation
     from ...framework.state.moves import Move
-    from ...framework.state.state import State
     from ..arrays.model import ArrayModel, Assignment
     from .candidate import EditablePlan
 
@@ -56,9 +57,8 @@ def relocate(
     cluster, placed = plan.cluster, plan.outcome.placed
     if not placed or cluster.n_nodes < 2:
         return
-    end = plan.end
     own_costs = problem and known_node_costs(problem)
-    if plan.prefer != tiers.SCORES and placed == baseline and not has_visible_cost(cluster, end, placed):
+    if plan.prefer != tiers.SCORES and placed == baseline and not has_visible_cost(cluster, plan.end, placed):
         return
     kernel, seconds = kernel_for(len(placed), cluster, seconds)
     deadline = Deadline.after(seconds)
@@ -79,9 +79,11 @@ def relocate(
     start = assignment_of(model, plan.outcome)
     greedy_nodes = np.array([baseline.get(pod, OUT) for cls in model.problem.classes for pod in cls.pods])
     item_pods = np.column_stack((model.pods, model.pods))
-    search = PreferenceSearch(empty, terms, item_pods, end.node_of, start, kernel, greedy_nodes)
+    node_of = model.problem.state.node_of.copy()
+    node_of[model.pods] = start.nodes
+    search = PreferenceSearch(empty, terms, item_pods, node_of, start, kernel, greedy_nodes)
     search.state.movable[_pinned_classes(model, placed)[model.item_class]] = False
-    search.state.open[:] = _open_nodes(plan, end)
+    search.state.open[:] = _open_nodes(plan, node_of)
     seconds = max(deadline.remaining, _MIN_SHARE_AFTER_PREPARATION * seconds)
     search.improve(lambda assignment: _adopt(plan, model, start, assignment), seconds)
 
@@ -119,14 +121,14 @@ def _with_shared_volume_claims(problem: Problem, placed: Collection[int]) -> Ite
     return (pod for pod, key in uses if n_users[key] > 1)
 
 
-def _open_nodes(plan: EditablePlan, end: State) -> Bools:
+def _open_nodes(plan: EditablePlan, node_of: NDArray[np.int32]) -> Bools:
     """Return the nodes that may gain pods: none that `pack` leaves empty or that `desiredCount` relies on."""
     cluster, placed = plan.cluster, plan.outcome.placed
     is_open = np.ones(cluster.n_nodes, dtype=np.bool_)
     if plan.prefer == "pack":
-        is_open = occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
+        is_open = occupied_nodes(cluster, plan.end, np.flatnonzero(node_of >= 0))
     for group, members in gaining(cluster, placed):
-        if group.topology_keys and (group.desired_count or 0) > (end.node_of[list(group.members)] >= 0).sum():
+        if group.topology_keys and (group.desired_count or 0) > (node_of[list(group.members)] >= 0).sum():
             is_open &= ~domain_nodes(cluster, group, placed[members[0]])
     return is_open
 

@@ -37,6 +37,7 @@ if TYPE_CHECKING:
     from ...framework.index.affinity import AffinityTerm
     from ...framework.index.cluster import Cluster
     from ...framework.index.matchers import Matcher
+    from ...framework.index.podinfo import PodInfo
     from ...framework.rules.affinity_groups import TermKind
     from ...framework.rules.spread import SpreadConstraint
     from ...models.kubernetes.config import PodTopologySpreadArgs
@@ -90,10 +91,12 @@ class _TermBuilder:
     def __init__(self, cluster: Cluster, candidates: Ints) -> None:
         self._cluster, self._candidates = cluster, candidates
         self.terms = PreferenceTerms(cluster)
-        by_class: dict[int, list[int]] = defaultdict(list)
+        by_class: dict[Hashable, list[int]] = defaultdict(list)
         for pod in candidates.tolist():
-            if cluster.pods[pod].scheduler in cluster.profiles:
-                by_class[cluster.pods[pod].cls_ignoring_claims].append(pod)
+            if (info := cluster.pods[pod]).scheduler in cluster.profiles:
+                by_class[info.cls_ignoring_claims if info.initial_node < 0 else _running_class(info)].append(
+                    pod
+                )
         self._classes = [np.array(pods) for pods in by_class.values()]
         self._crowded: set[tuple[int, bytes]] = set()  # the key and the pods of each counter of pairs
 
@@ -106,7 +109,9 @@ class _TermBuilder:
     def node_preferences(self) -> None:
         """Add preferred node affinity, normalised as in kube-scheduler, and PreferNoSchedule taints."""
         cluster, all_nodes = self._cluster, np.arange(self._cluster.n_nodes)
-        for pod, pods, weight in self._each(self._classes, names.NODE_AFFINITY):
+        # A running pod passes the filters only on its own node, which is therefore its best.
+        pending = (pods for pods in self._classes if cluster.pods[pods[0]].initial_node < 0)
+        for pod, pods, weight in self._each(pending, names.NODE_AFFINITY):
             framework = framework_for(cluster, pod)
             scores = framework.raw_score(names.NODE_AFFINITY, pod, all_nodes)
             if scores.any() and (best := scores[framework.static_mask(pod)].max(initial=0)):
@@ -227,6 +232,19 @@ class _TermBuilder:
                 )
                 self._add_term(LOST_POINTS, rule, term, term.weight * weight, carriers)
         self.spread_excess(LOST_POINTS, 1, classes)
+
+
+def _running_class(info: PodInfo) -> Hashable:
+    """Return a key that is equal only for equal preferences. `PodInfo.cls` differs from node to node."""
+    spec = info.pod.spec
+    shared = spec.affinity, spec.topology_spread_constraints, spec.tolerations, spec.node_selector
+    return (
+        info.count_class,
+        info.scheduler,
+        info.fallback_criteria_met,
+        info.default_selector,
+        *map(id, shared),
+    )
 
 
 def _pending_among(cluster: Cluster, pods: Ints) -> Ints:
