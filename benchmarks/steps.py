@@ -10,13 +10,16 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import kubestow
+from kubestow.instances.generators.fleet.shapes import SHAPES
 
 
 def main(arguments: Sequence[str]) -> None:
     """Print one line for each size and step, with another checkout's figures first if one is given."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks steps", description=__doc__)
     parser.add_argument("--nodes", type=int, nargs="+", default=[500, 5000], help="default: 500 5000")
-    parser.add_argument("--shape", default="saas", help="a shape of the fleet generator; default: saas")
+    parser.add_argument(
+        "--shape", default="saas", help="of a fleet, or a production situation; default: saas"
+    )
     parser.add_argument("--against", type=Path, metavar="DIR", help="also measure DIR/kubestow")
     options = parser.parse_args(arguments)
     if options.against and not (options.against / "kubestow" / "__init__.py").is_file():
@@ -25,8 +28,9 @@ def main(arguments: Sequence[str]) -> None:
     with TemporaryDirectory() as folder:
         file = Path(folder, "cluster.json")
         for nodes in options.nodes:
-            settings = f"--set=nodes={nodes}", f"--set=shape={options.shape}"
-            _python(None, "-m", kubestow.__name__, "generate", "fleet", *settings, "-o", str(file))
+            generator, field = ("fleet", "shape") if options.shape in SHAPES else ("production", "situation")
+            settings = f"--set=nodes={nodes}", f"--set={field}={options.shape}"
+            _python(None, "-m", kubestow.__name__, "generate", generator, *settings, "-o", str(file))
             worker = str(Path(__file__).with_name("steps_worker.py"))
             runs = [json.loads(_python(checkout, worker, str(file))) for checkout in checkouts]
             for step in runs[-1]:
