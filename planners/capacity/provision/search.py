@@ -68,8 +68,8 @@ _EXTRA_SECONDS: Final = 2.0
 _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
 # Steps as multiples of the time for indexing: a fixed part, and a further one if all pods were pending.
 _GREEDY_PER_INDEXING: Final = 0.8, 12.0  # an evaluation with kube-scheduler
-_HURRIED_TRIAL_PER_INDEXING: Final = 0.5, 2.7  # half of an evaluation with given bindings
-_ANSWER_PER_INDEXING: Final = 1.2, 1.0
+_HURRIED_TRIAL_PER_INDEXING: Final = 0.5, 1.5  # half of an evaluation with given bindings
+_ANSWER_PER_INDEXING: Final = 0.6, 0.6
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
 _HURRIED_SHARE: Final = 0.15
@@ -306,8 +306,8 @@ def _note_omissions(timetable: PlannerTimetable, state: PurchaseState, *, is_bas
         timetable.omit("evaluate every Cluster Autoscaler estimate")
     if state.best.greedy is None:
         timetable.omit("compare the plan with kube-scheduler's on the same nodes")
-    if state.late_greedy is not None and state.best.plan.scheduler != "greedy":
-        timetable.omit("apply the pods' preferences")
+    if state.late_greedy is not None and state.best.plan.exposure and state.best.plan.exposure.workloads:
+        timetable.omit("try other zones for the new nodes")
 
 
 def _was_slow(start: float, deadline: Deadline) -> bool:

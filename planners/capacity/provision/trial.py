@@ -32,6 +32,9 @@ from ....solver.plans.document import build_plan
 from ....solver.plans.objective import TierValue, evaluate_outcome
 from ....solver.plans.replay import replay
 from ....solver.plans.trivial_bounds import counted_bounds
+from ....solver.polish.candidate import EditablePlan
+from ....solver.polish.relocation import relocate
+from ....solver.timetable import preference_seconds
 from ...comparison.what_if import with_daemons_and_budgets
 from ...packing.priced_model import NEW_NODES_TIER
 from ...spare_core import is_worth_forking, prefetching
@@ -294,16 +297,18 @@ class ProvisioningProblem:
     def evaluate_bindings(
         self, counts: Counts, nodes: Mapping[str, str], end: Deadline
     ) -> PurchaseEvaluation:
-        """Evaluate a purchase with given bindings, as far as they are valid, without search or greedy.
+        """Evaluate a purchase with given bindings, as far as they are valid, without greedy.
 
-        The pods that stay pending are diagnosed until `end`.
+        The only search is that for preferences. The pods that stay pending are diagnosed until `end`.
         """
         expanded, prefer = self.expanded(counts), self.options.prefer
         cluster = self.cluster_of(replace(expanded, snapshot=self.options.applied_to(expanded.snapshot)))
         require_supported(cluster)
         with collection_paused():
             outcome = _admissible_part(cluster, nodes)
-            value, stats = evaluate_outcome(cluster, outcome, prefer), Stats(verified=True, admissible=True)
+            edited = EditablePlan(cluster, outcome, evaluate_outcome(cluster, outcome, prefer), prefer)
+            relocate(edited, {}, preference_seconds(self.options.time_limit))
+            outcome, value, stats = edited.outcome, edited.value, Stats(verified=True, admissible=True)
             bounds = counted_bounds(cluster, value.by_name())
             plan = build_plan(cluster, outcome, value, bounds, "optimal", stats, end)
             replay(cluster, plan, prefer, self._listener)

@@ -59,6 +59,14 @@ def test_answer_says_that_kube_scheduler_did_not_run(monkeypatch, capsys):
     assert "no time to try kube-scheduler" in " ".join(capsys.readouterr().out.split())
 
 
+def test_replicas_are_kept_apart_without_a_search_of_the_round(monkeypatch):
+    monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
+    monkeypatch.setattr(trial, "solve_both", pytest.fail)
+    workloads = (pod(name).owned(f"ReplicaSet/{name}").req(cpu="1").times(2) for name in ("web", "api"))
+    answer = provision(cluster(*workloads), catalogue(), apply_changes, options=OPTIONS)
+    assert (answer.purchase.nodes, answer.purchase.scheduled, answer.plan.exposure.workloads) == (2, 4, ())
+
+
 def test_plan_is_built_even_if_nothing_can_be_bought(monkeypatch):
     monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
     answer = provision(PODS, catalogue(max=0), apply_changes, options=OPTIONS)
