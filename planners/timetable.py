@@ -18,6 +18,11 @@ T = TypeVar("T")
 _QUICK_SECONDS: Final = 1.5
 
 
+def is_quick(seconds: float) -> bool:
+    """Whether a step of about some seconds runs however late it is."""
+    return seconds <= _QUICK_SECONDS or is_metering()
+
+
 def at_least_quick(deadline: Deadline) -> Deadline:
     """Return the deadline for a step that starts now, extended so that a quick one always finishes."""
     return max(deadline, Deadline.after(_QUICK_SECONDS))
@@ -69,7 +74,7 @@ class PlannerTimetable:
 
     def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
         """Run an optional step that takes about some seconds; None if it does not end before a deadline."""
-        if seconds <= _QUICK_SECONDS or is_metering():
+        if is_quick(seconds):
             return step()
         if seconds <= deadline.remaining:
             with suppress(OutOfTime), deadline.enforced():

@@ -36,6 +36,9 @@ if TYPE_CHECKING:
 Verifier: TypeAlias = "Callable[[Assignment], Collection[int] | None]"
 """Adopts a placement and returns None; or refuses it, and returns the items at fault if it knows them."""
 
+SEARCH_SHARE: Final = 0.35
+"""The share of the time for a search. The rest is for building the arrays and for verifying the result."""
+
 # Up to this many pairs of a pod and a node, the search has no deadline and needs no compiled kernel.
 _TINY_SEARCH: Final = 100
 _MAX_INTERPRETED_PODS: Final = 5_000
@@ -54,8 +57,6 @@ _BATCH: Final = 100_000
 _INTERPRETED_BATCH: Final = 500
 # The work units of a step, relative to one of local search.
 _STEP_WORK: Final = 0.2
-# The share of the time for a search. The rest is for building the arrays and for verifying the result.
-_SEARCH_SHARE: Final = 0.35
 # The searches that may be made even if the time is up, and at all.
 _MIN_ATTEMPTS: Final = 2
 _MAX_ATTEMPTS: Final = 8
@@ -183,7 +184,7 @@ class PreferenceSearch:
         for attempt in range(_MAX_ATTEMPTS):
             if attempt >= _MIN_ATTEMPTS and deadline.expired:
                 return
-            search_until(Deadline.after(_SEARCH_SHARE * seconds))
+            search_until(Deadline.after(SEARCH_SHARE * seconds))
             changed = np.flatnonzero(s.node != self._start.nodes)
             if not len(changed) or (rejected := verify(self.assignment)) is None:
                 return

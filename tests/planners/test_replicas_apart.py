@@ -1,18 +1,34 @@
 """Among equally good plans, every planner keeps replicas apart, and names the workloads that it cannot."""
 
+from dataclasses import replace
+
+import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
+from support.generators.moves import moves_round
 from support.runners.rendering import rendered
+from support.sweeps import seeds
 
 import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.rules import spread
+from kubestow.instances.node_groups.file import read_catalogue
+from kubestow.instances.what_if.apply import apply_changes
+from kubestow.planners.capacity.consolidate import search as consolidation_search
+from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.check.moves import check_moves
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.rebalance import api as rebalance_api
+from kubestow.planners.disruption.rebalance import final_passes, local_method
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.reports.changes.drain import drain_report
 from kubestow.reports.changes.rebalance import rebalance_report
 from kubestow.reports.rounds.comparison import comparison_report
+from kubestow.solver.arrays.counters import Rule
+from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.preferences.costs import preference_terms
 from kubestow.studies.batch import study
 
 OPTIONS = SolveOptions(workers=1)
@@ -184,3 +200,63 @@ def test_compare_counts_exposed_workloads_and_warns_if_the_optimum_has_more():
     text = " ".join(rendered(comparison_report(comparison)).split())
     assert "worse than greedy: the loss of one node takes down 1 workload, against 0" in text
     assert "one zone 1 0" in text
+
+
+def nodes_of_unequal_size():
+    """Best fit puts the replicas of `web` on one node, although each of four nodes could take one."""
+    kept = [node(f"kept-{k}", cpu=str(5 + 20 * k)).label(size="kept") for k in range(4)]
+    emptied = [node(f"old-{k}", cpu="1").label(size="old") for k in range(4)]
+    fixed = [pod(f"fixed-{k}").req(cpu="1").on(f"kept-{k}") for k in range(4)]
+    return cluster(*kept, *emptied, *fixed, *running("web", *(f"old-{k}" for k in range(4))))
+
+
+@pytest.fixture
+def no_time_for_final_passes(monkeypatch):
+    """Plan as on the largest rounds, where only the first placement of local search is ordered in time."""
+    monkeypatch.setattr(final_passes, "_PASS_PER_INDEXING", 1e9)
+    monkeypatch.setattr(local_method, "_FEW_PODS", 0)
+    for module in (rebalance_api, consolidation_search):
+        monkeypatch.setattr(module, "baseline_deadline", lambda *_, forked: Deadline(-1.0))
+
+
+@pytest.mark.usefixtures("no_time_for_final_passes")
+@pytest.mark.parametrize("planner", ["free-nodes", "pack", "consolidate"])
+def test_replicas_stay_apart_without_time_for_a_final_pass(planner):
+    snapshot = nodes_of_unequal_size()
+    if planner == "consolidate":
+        template = {"labels": {"size": "old"}, "allocatable": {"cpu": "1"}}
+        groups = {"kind": "NodeGroups", "nodeGroups": [{"name": "old", "price": 1, "template": template}]}
+        answer = consolidate(snapshot, read_catalogue("groups.yaml", groups), apply_changes, options=OPTIONS)
+    else:
+        answer = rebalance(snapshot, MoveRequest(goal=planner), OPTIONS)
+    assert final_nodes(snapshot, answer.optimal.moves) == [f"kept-{k}" for k in range(4)]
+    [note] = answer.notes
+    assert "fewer outages" in note
+    assert "preferences" not in note
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_time_for_final_passes")
+@pytest.mark.parametrize("seed", seeds(12, 150))
+def test_preferences_during_the_search_change_no_tier(seed, monkeypatch):
+    snapshot, request = moves_round(seed, waiting=True), MoveRequest(goal="free-nodes")
+    early = rebalance(snapshot, request, OPTIONS)
+    monkeypatch.undo()
+    assert values(early.optimal) == values(rebalance(snapshot, request, OPTIONS).optimal)
+    assert [finding for finding in check_moves(snapshot, early) if finding.holds is False] == []
+
+
+def test_running_replicas_share_their_terms_across_nodes(monkeypatch):
+    replicas = replica("web").spread("zone", select={"app": "web"}, when="ScheduleAnyway").times(6)
+    pending = cluster(*(node(f"n{k}", zone=str(k % 2)) for k in range(6)), replicas)
+    spec = pending.pods[0].spec
+    bound = (
+        each.model_copy(update={"spec": spec.model_copy(update={"node_name": f"n{k}"})})
+        for k, each in enumerate(pending.pods)
+    )
+    indexed = build_cluster(replace(pending, pods=tuple(bound)))
+    parsed, parse = [], spread.parse_constraint
+    monkeypatch.setattr(spread, "parse_constraint", lambda *args: parsed.append(args) or parse(*args))
+    terms = preference_terms(indexed, np.arange(6))
+    assert len(parsed) == 1
+    assert [each.carriers.tolist() for each in terms.counters if each.rule is Rule.SPREAD] == [[*range(6)]]

@@ -37,6 +37,8 @@ def polished(state: ConsolidationState, timetable: PlannerTimetable) -> Purchase
 
 
 def _with_preferences(plan: PurchasePlan, seconds: float, timetable: PlannerTimetable) -> PurchasePlan:
+    if plan.has_preferences:
+        return plan
     outcome = with_preferences(plan.purchase_round.problem, plan.outcome, "none", seconds, timetable)
     return plan if outcome is plan.outcome else PurchasePlan.of(plan.purchase_round, outcome.moves)
 

@@ -23,7 +23,7 @@ from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
 from ...disruption.rebalance.baseline import UNFINISHED, baseline_deadline
-from ...disruption.rebalance.final_passes import output_seconds, search_seconds
+from ...disruption.rebalance.final_passes import early_preference_seconds, output_seconds, search_seconds
 from ...disruption.rebalance.search import FIRST_PLAN_PER_INDEXING
 from ...packing.aggregate.relaxation import AggregateMethod
 from ...spare_core import is_worth_forking, prefetching
@@ -143,6 +143,7 @@ def _first_state(
         best=unchanged,
         listener=listener,
         plan_by_purchase={limits.minimum: unchanged},
+        preference_seconds=early_preference_seconds(timetable),
     )
 
 

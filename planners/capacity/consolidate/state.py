@@ -51,6 +51,7 @@ class PurchasePlan:
     purchase_round: PurchaseRound
     outcome: Outcome
     value: ObjectiveVector
+    has_preferences: bool = False  # whether the search has already applied them
 
     @classmethod
     def of(cls, round_: PurchaseRound, moves: Sequence[Move]) -> PurchasePlan:
@@ -88,6 +89,8 @@ class ConsolidationState(BuyingState):
         best when it was found. Any other purchase needs its round built again.
     first_bounds : Prefetch or None
         The process that computes the first bounds, until they have been recorded.
+    preference_seconds : float
+        That of each search for moves (`MoveState`).
     """
 
     request: ConsolidationRequest
@@ -95,6 +98,7 @@ class ConsolidationState(BuyingState):
     listener: ProgressListener
     plan_by_purchase: dict[Counts, PurchasePlan] = field(default_factory=dict)
     first_bounds: Prefetch[FirstBounds] | None = None
+    preference_seconds: float = 0.0
     _searches: int = field(default=0, init=False)
 
     def evaluate(self, outcome: Outcome, end: State | None = None) -> ObjectiveVector:
@@ -199,6 +203,7 @@ class ConsolidationState(BuyingState):
             options = replace(self.options, time_limit=max(seconds, 1e-6), prefer="none", seed=seed)
             search = MoveSearch(problem, options, None, self.listener)
             search.state.indexing_seconds = self.trial_seconds
+            search.state.preference_seconds = self.preference_seconds
             outcome = Outcome() if start is None else start.outcome
             if not outcome.moves:
                 with suppress(OutOfTime):
@@ -209,8 +214,8 @@ class ConsolidationState(BuyingState):
         self._searches += 1
         self.interrupted |= search.state.interrupted  # by Ctrl-C
         incumbent = search.state.incumbent
-        plan = PurchasePlan(round_, incumbent.best, incumbent.valuation)
-        self.keep_if_best(plan)
+        has_preferences = incumbent.best is search.state.plan_with_preferences
+        self.keep_if_best(PurchasePlan(round_, incumbent.best, incumbent.valuation, has_preferences))
         if all(map(search.state.is_proven, search.state.names)):
             self.solved_purchases.append(counts)
         return counts in self.solved_purchases

@@ -49,6 +49,7 @@ def with_preferred_targets(task: DrainTask, changes: Sequence[Change], seconds: 
     from ....encoders.mobility import Mobility
     from ....solver.preferences.search import kernel_for
     from ...packing.priced_model import has_array_model
+    from ..rebalance.placement import Placement
     from ..rebalance.soft_constraints import search_of_moves
 
     kernel, seconds = kernel_for(len(placed), cluster, seconds)
@@ -61,7 +62,8 @@ def with_preferred_targets(task: DrainTask, changes: Sequence[Change], seconds: 
     )
     if kernel is None or not has_array_model(problem := build_problem(cluster, mobility=mobility)):
         return changes
-    search, placement = search_of_moves(problem, end, kernel)
+    placement = Placement(problem, kernel, seed=0)
+    search = search_of_moves(placement, end.node_of)
     s, pods = search.state, placement.pods.tolist()
     s.movable[[pod not in last_binding for pod in pods]] = False
     s.binding_step[:] = [last_binding.get(pod, 0) for pod in pods]

@@ -34,7 +34,14 @@ from ..moves.assumptions import move_assumptions, scale_down_assumptions
 from .baseline import BASELINES, UNFINISHED, Baseline, baseline_deadline, run_baseline
 from .decoding import end_of, replayed_end
 from .document import replay_to_document
-from .final_passes import output_seconds, reordered, search_seconds, with_preferences, with_replicas_separated
+from .final_passes import (
+    early_preference_seconds,
+    output_seconds,
+    reordered,
+    search_seconds,
+    with_preferences,
+    with_replicas_separated,
+)
 from .front import search_frontier
 from .kept_nodes import kept_nodes, protected_list, unmovable_pods, waiting_causes
 from .operator_conditions import operator_conditions
@@ -115,6 +122,7 @@ def rebalance(
         search = MoveSearch(problem, replace(options, time_limit=main_limit), progress, watch, start)
         state = search.state
         state.indexing_seconds = indexing_seconds
+        state.preference_seconds = early_preference_seconds(timetable)
         baseline = _search_beside_baseline(search, round_, options, watch)
         if not baseline.is_finished:
             timetable.omit(UNFINISHED)
@@ -205,7 +213,9 @@ def _build_answer(
     problem, mobility, incumbent = state.problem, round_.mobility, state.incumbent
     n_variables, n_constraints = state.size
     seconds = 0.0 if state.interrupted else preference_seconds(timetable.time_limit)
-    plan = with_preferences(problem, incumbent.best, state.options.prefer, seconds, timetable)
+    plan = incumbent.best
+    if plan is not state.plan_with_preferences:
+        plan = with_preferences(problem, plan, state.options.prefer, seconds, timetable)
     if plan is not incumbent.best:
         incumbent.offer(plan, state.evaluate(plan))  # it may have gained in a tier
     valuation, bounds, heuristic = incumbent.valuation, state.bounds(), baseline.document

@@ -9,6 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....solver.timetable import preference_seconds
+from ...timetable import is_quick
 from .decoding import in_batches
 from .separation import separated
 from .soft_constraints import with_soft_constraints
@@ -42,10 +43,23 @@ def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
 
 def search_seconds(timetable: PlannerTimetable) -> float:
     """Return the seconds from the start at which the search ends. Tiers matter more than the final passes."""
-    limit, output = timetable.time_limit, timetable.output_seconds
-    with_passes = output + _PASS_PER_INDEXING * timetable.indexing_seconds + preference_seconds(limit)
-    reserve = with_passes if with_passes <= _MAX_RESERVE_SHARE * limit else output
+    limit, reserve = timetable.time_limit, timetable.output_seconds + _reserve_for_passes(timetable)
     return max(limit - max(reserve, _MIN_RESERVE_SHARE * limit), _MIN_RESERVE_SHARE * limit)
+
+
+def early_preference_seconds(timetable: PlannerTimetable) -> float:
+    """Return the time for the preferences of each placement in the search; 0 if a final pass applies them."""
+    has_final_pass = _reserve_for_passes(timetable) or is_quick(
+        _PASS_PER_INDEXING * timetable.indexing_seconds
+    )
+    return 0.0 if has_final_pass else preference_seconds(timetable.time_limit)
+
+
+def _reserve_for_passes(timetable: PlannerTimetable) -> float:
+    """Return the time that the search leaves for the final passes; 0 if they would take too much of it."""
+    limit = timetable.time_limit
+    seconds = _PASS_PER_INDEXING * timetable.indexing_seconds + preference_seconds(limit)
+    return seconds if timetable.output_seconds + seconds <= _MAX_RESERVE_SHARE * limit else 0.0
 
 
 def with_preferences(

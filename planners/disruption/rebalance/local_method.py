@@ -25,12 +25,14 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....models import tiers
+from ....solver.arrays.model import OUT
 from ....solver.deadline import Deadline, OutOfTime, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method, search_lock_released
 from .local_search import MoveLocalSearch
 from .node_choice import PACKING_GOALS, is_modelled
+from .soft_constraints import preferred_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -86,7 +88,8 @@ class LocalMoves(Method):
             return _PLANNING_RESERVE * self._planning_seconds
         placement = self._search.placement
         moved_share = int(np.count_nonzero(placement.node != placement.origin)) / self._n_pods
-        return _PLANNING_PER_INDEXING * moved_share * self.state.indexing_seconds
+        state = self.state
+        return _PLANNING_PER_INDEXING * moved_share * state.indexing_seconds + state.preference_seconds
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, and the round is not tiny."""
@@ -221,10 +224,15 @@ class LocalMoves(Method):
         state, placement = self.state, search.placement
         start = monotonic()
         self._offered_costs = search.costs
-        moved, changed = placement.moved, placement.node != placement.origin
-        victims = [pod for pod, position in search.position.items() if moved[position]]
-        places = zip(placement.pod_class[changed].tolist(), placement.node[changed].tolist(), strict=True)
+        nodes, earlier_plan = placement.node, state.incumbent.best
+        if state.preference_seconds:
+            nodes = preferred_nodes(placement, state.options.prefer, state.preference_seconds)
+        changed = nodes != placement.origin
+        victims = placement.original_pods[changed & (placement.origin != OUT)].tolist()
+        places = zip(placement.pod_class[changed].tolist(), nodes[changed].tolist(), strict=True)
         rejected = state.offer_placement(victims, Counter(places), state.deadline, placement.may_receive_pods)
+        if state.preference_seconds and state.incumbent.best is not earlier_plan:
+            state.plan_with_preferences = state.incumbent.best
         if search.costs < self._modelled_costs(state.incumbent.valuation):  # the plan falls short
             placement.kernel_may_move[[search.position[pod] for pod in rejected]] = False
             self._load_best_plan(search)

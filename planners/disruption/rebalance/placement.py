@@ -71,6 +71,8 @@ class Placement:
     ----------
     pods : int64[P]
         The cluster's index of the pending pod, or of the running pod's replacement.
+    original_pods : int64[P]
+        That of the pending pod, or of the running pod itself.
     position : dict
         The inverse of `pods`.
     pod_class, rank, origin : int64[P]
@@ -98,6 +100,8 @@ class Placement:
         model = base_model(problem)
         n_positions = int(model.first_item[model.n_pod_classes])  # the first item of a victim class
         self.pods = model.pods[:n_positions]
+        original = {new: old for old, new in problem.mobility.replacement_by_pod.items()}
+        self.original_pods = np.array([original.get(pod, pod) for pod in self.pods.tolist()], dtype=np.int64)
         self.pod_class = model.item_class[:n_positions]
         self.position = {pod: position for position, pod in enumerate(self.pods.tolist())}
         initial_class = self._initial_classes(model, problem.mobility.replacement_by_pod)

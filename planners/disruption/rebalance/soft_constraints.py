@@ -1,4 +1,4 @@
-"""The final pass of a plan of moves: minimise the cost of its preferences, without worsening any tier.
+"""Minimise the cost of the preferences of a plan of moves, without worsening any tier.
 
 `solver.preferences` chooses the targets, which pods move, and which nodes are freed.
 """
@@ -13,17 +13,18 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ....framework.planning.depth_first import Verdict
-from ....framework.planning.measures.preferences import occupied_nodes
+from ....framework.planning.measures.preferences import occupying_pods
 from ....framework.rules.spread import hard_constraints
 from ....framework.state.moves import bound_nodes
 from ....models import tiers
 from ....models.kubernetes.node import ZONE
 from ....solver.arrays.capacities import capacities_of
 from ....solver.arrays.model import OUT, Assignment
+from ....solver.deadline import Deadline
 from ....solver.preferences.costs import preference_terms
 from ....solver.preferences.guards import keep_domains, keep_moved_memory, keep_squared_load, keep_total_skew
 from ....solver.preferences.node_exchange import exchange_nodes
-from ....solver.preferences.search import PreferenceSearch, kernel_for
+from ....solver.preferences.search import SEARCH_SHARE, PreferenceSearch, kernel_for
 from ...packing.priced_model import has_array_model
 from .assignment import Relocations
 from .decoding import end_of, find_order, outcome_of, passes_replay
@@ -34,10 +35,11 @@ from .value import freed_nodes, value_of
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
 
+    from numpy.typing import NDArray
+
     from ....encoders.problem import Problem
     from ....framework.definitions.arrays import Ints
     from ....framework.state.state import State
-    from ....solver.kernel.compiler import Kernel
     from ....solver.plans.outcome import Outcome
     from ....solver.preferences.terms import PreferenceTerms
 
@@ -65,6 +67,20 @@ def with_soft_constraints(problem: Problem, outcome: Outcome, prefer: str, secon
     exchange = partial(exchange_nodes, edit.search, prices, is_optional, zones)
     edit.search.improve(edit.adopt, edit.seconds, then=exchange)
     return edit.outcome
+
+
+def preferred_nodes(placement: Placement, prefer: str, seconds: float) -> Ints:
+    """Return the nodes of a placement after the search for preferences. No filter has checked them."""
+    problem, deadline = placement.problem, Deadline.after(seconds)
+    changed = placement.node != placement.origin
+    node_of = problem.state.node_of.copy()
+    node_of[placement.original_pods[changed]] = OUT
+    node_of[placement.pods[changed]] = placement.node[changed]
+    search = search_of_moves(placement, node_of, prefer)
+    search.state.open[:] &= placement.may_receive_pods
+    search.state.movable[:] &= placement.kernel_may_move
+    search.descend(max(deadline, Deadline.after(SEARCH_SHARE * seconds)))
+    return search.assignment.nodes
 
 
 @dataclass
@@ -99,10 +115,8 @@ class PlacementEdit:
         kernel, seconds = kernel_for(len(cluster.pending), cluster, seconds)
         if kernel is None:
             return None
-        end = end_of(problem, outcome)
-        search, placement = search_of_moves(problem, end, kernel, prefer, adds_moves=adds_moves)
-        if "pack" in (mobility.goal, prefer):
-            search.state.open[:] &= occupied_nodes(cluster, end, np.flatnonzero(end.node_of >= 0))
+        end, placement = end_of(problem, outcome), Placement(problem, kernel, seed=0)
+        search = search_of_moves(placement, end.node_of, prefer, adds_moves=adds_moves)
         if mobility.goal in ("free-nodes", "cheapest"):
             search.state.open[:] &= ~freed_nodes(cluster, mobility, end)
         return cls(problem, outcome, end, search, seconds, placement, search.assignment.nodes, is_acceptable)
@@ -127,16 +141,15 @@ class PlacementEdit:
 
 
 def search_of_moves(
-    problem: Problem, end: State, kernel: Kernel, prefer: str = "none", *, adds_moves: bool = False
-) -> tuple[PreferenceSearch, Placement]:
-    """Return the search from the end state of some moves. Its items are the placement's positions."""
+    placement: Placement, node_of: NDArray[np.int32], prefer: str = "none", *, adds_moves: bool = False
+) -> PreferenceSearch:
+    """Return the search from each pod's node after some moves. Its items are the placement's positions."""
+    problem = placement.problem
     cluster, mobility = problem.cluster, problem.mobility
     assert mobility is not None
-    placement = Placement(problem, kernel, seed=0)
-    original = {new: old for old, new in mobility.replacement_by_pod.items()}
-    item_pods = np.column_stack(([original.get(pod, pod) for pod in placement.pods.tolist()], placement.pods))
-    nodes = end.node_of[item_pods].max(axis=1).astype(np.int64)  # at most one of the two has a node
-    additional = placement.pods[(end.node_of[placement.pods] < 0) & adds_moves]
+    item_pods = np.column_stack((placement.original_pods, placement.pods))
+    nodes = node_of[item_pods].max(axis=1).astype(np.int64)  # at most one of the two has a node
+    additional = placement.pods[(node_of[placement.pods] < 0) & adds_moves]
     terms = preference_terms(
         cluster, np.unique(item_pods[nodes != OUT]), with_scores=prefer == tiers.SCORES, additional=additional
     )
@@ -148,17 +161,19 @@ def search_of_moves(
         keep_moved_memory(terms, mobility.replacement_by_pod)
     _keep_even_domains(terms, problem, placement, nodes)
     start = Assignment(nodes, np.zeros_like(nodes))
-    search = PreferenceSearch(placement.empty_state, terms, item_pods, end.node_of, start, kernel)
+    search = PreferenceSearch(placement.empty_state, terms, item_pods, node_of, start, placement.kernel)
 
     # The kernel does not know the rules of these pods, nor the capacity that nominated pods reserve.
     rules = mobility.rules
-    limited = [pod for amounts, _ in eviction_limits(mobility) for pod in amounts if end.node_of[pod] >= 0]
+    limited = [pod for amounts, _ in eviction_limits(mobility) for pod in amounts if node_of[pod] >= 0]
     is_pinned = np.isin(item_pods, [*rules.cohort, *rules.spread.original_pods, *limited]).any(axis=1)
     is_pinned |= np.isin(placement.pod_class, list(capacities_of(problem).uncounted))
-    is_pinned |= (nodes == placement.origin) & (end.node_of[placement.pods] >= 0)  # recreated on its own node
+    is_pinned |= (nodes == placement.origin) & (node_of[placement.pods] >= 0)  # recreated on its own node
     search.state.movable[is_pinned] = False
-    search.state.open[[node for pod, node in rules.nominees.items() if end.node_of[pod] < 0]] = False
-    return search, placement
+    search.state.open[[node for pod, node in rules.nominees.items() if node_of[pod] < 0]] = False
+    if "pack" in (mobility.goal, prefer):
+        search.state.open[:] &= np.isin(np.arange(cluster.n_nodes), node_of[occupying_pods(cluster)])
+    return search
 
 
 def _keep_even_domains(terms: PreferenceTerms, problem: Problem, placement: Placement, nodes: Ints) -> None:

@@ -50,9 +50,13 @@ class MoveState(PlannerState):
     """The state of the search of one problem with moves.
 
     `indexing_seconds` is the time that building the problem took. Ordering and replaying a plan grow with it.
+    If there is no time to do that twice, local search applies the preferences to each placement first, for
+    `preference_seconds`. Its best such plan is `plan_with_preferences`.
     """
 
     indexing_seconds: float = 0.0
+    preference_seconds: float = 0.0
+    plan_with_preferences: Outcome | None = None
 
     @cached_property
     def relaxation(self) -> MoveRelaxation:
