@@ -336,13 +336,13 @@ def test_relevant_pods_cache_is_per_class_and_cleared_above_its_limit(monkeypatc
     def relevant_pods(i):
         return framework.relevant_pods(framework.pre_filter(state, i))
 
-    monkeypatch.setattr(runtime, "_MAX_RELEVANT_BYTES", 1)
+    monkeypatch.setattr(runtime, "_MAX_RELEVANT_BYTES", 8)
     first = relevant_pods(0)
-    assert relevant_pods(1).pods.tolist() == [1]  # the cache held one pod, which is within the limit
+    assert relevant_pods(1).listed.tolist() == [1]  # the cache held one pod, which is within the limit
     assert relevant_pods(0) is first
-    assert relevant_pods(2).pods.tolist() == [2]  # it held two, so it was cleared first
+    assert relevant_pods(2).listed.tolist() == [2]  # it held two, so it was cleared first
     assert relevant_pods(0) is not first
-    assert relevant_pods(0).pods.tolist() == [0]
+    assert relevant_pods(0).listed.tolist() == [0]
 
 
 def test_candidate_limit_counts_nodes_in_input_order():
