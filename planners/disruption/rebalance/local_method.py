@@ -225,13 +225,14 @@ class LocalMoves(Method):
         start = monotonic()
         self._offered_costs = search.costs
         nodes, earlier_plan = placement.node, state.incumbent.best
-        if state.preference_seconds:
+        prefers = state.preference_seconds and not (placement.is_interpreted or state.deadline.expired)
+        if prefers:
             nodes = preferred_nodes(placement, state.options.prefer, state.preference_seconds)
         changed = nodes != placement.origin
         victims = placement.original_pods[changed & (placement.origin != OUT)].tolist()
         places = zip(placement.pod_class[changed].tolist(), nodes[changed].tolist(), strict=True)
         rejected = state.offer_placement(victims, Counter(places), state.deadline, placement.may_receive_pods)
-        if state.preference_seconds and state.incumbent.best is not earlier_plan:
+        if prefers and state.incumbent.best is not earlier_plan:
             state.plan_with_preferences = state.incumbent.best
         if search.costs < self._modelled_costs(state.incumbent.valuation):  # the plan falls short
             placement.kernel_may_move[[search.position[pod] for pod in rejected]] = False

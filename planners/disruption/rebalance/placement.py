@@ -214,12 +214,12 @@ class Placement:
         return bool(self._run(search.REPAIR, no_pods, patience=self._capped(patience), limit=extra_moves))
 
     @property
-    def _is_interpreted(self) -> bool:
+    def is_interpreted(self) -> bool:
         """Whether the kernel is still the plain Python function, and not the compiled one."""
         return self.kernel is search.run_task
 
     def _capped(self, patience: int) -> int:
-        return min(patience, _INTERPRETED_PATIENCE) if self._is_interpreted else patience
+        return min(patience, _INTERPRETED_PATIENCE) if self.is_interpreted else patience
 
     def _run(self, task: int, pods: Ints, *, tier: int = 0, patience: int = 0, limit: int = 0) -> int:
         """Run a task of the kernel, and charge its steps to the work limit.
@@ -233,7 +233,7 @@ class Placement:
         steps_before = int(self._state.scalars[STEPS])
         result = self.kernel(self._state, task, pods, tier, patience, limit)
         n_steps = int(self._state.scalars[STEPS]) - steps_before
-        slowdown = _INTERPRETED_SLOWDOWN if self._is_interpreted else 1
+        slowdown = _INTERPRETED_SLOWDOWN if self.is_interpreted else 1
         charge(MOVE + STEP * slowdown * n_steps)  # a fixed amount for the call, and more for each step
         return result
 
