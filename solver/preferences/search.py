@@ -19,7 +19,7 @@ from ..kernel.compiler import load_kernel, load_kernel_for_tiny_task
 from ..kernel.tables import group_by, lists_of
 from ..local.state import copy_state, counter_tables, set_free_capacity
 from ..work import STEP, charge
-from .costs import NODE_PAIR
+from .costs import NODE_PAIR, ONE_ZONE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection
@@ -48,6 +48,8 @@ _HEAVY_PATIENCE_FACTOR: Final = 4
 # The steps of a search, so that it is repeatable and a quick answer does not wait: a base, and for each pod.
 _BASE_STEPS: Final = 200_000
 _STEPS_PER_POD: Final = 400
+# The steps for each new or moved pod that the compiled search takes, however late it is.
+_MIN_STEPS_PER_POD: Final = 30
 # With at most this many items, a search leaves local minima until it has failed some times in a row.
 _MAX_PERTURBED_ITEMS: Final = 500
 _MAX_FAILURES: Final = 60
@@ -113,6 +115,9 @@ class PreferenceSearch:
         fixed = np.flatnonzero(is_fixed)
         self.run_task(search.COUNT_FIXED_PREFERENCES, np.ravel((fixed, node_of[fixed]), order="F"))
         self.assign(start)
+        self._min_steps = int(s.scalars[columns.STEPS]) + _MIN_STEPS_PER_POD * int(
+            np.sum(s.node != s.initial_node)
+        )
         # The arrays are stricter than the filters. An overload is forgiven, and the pods of a broken rule
         # stay, so that mending it cannot pay for breaking another.
         set_free_capacity(s, np.maximum(s.free, 0))
@@ -209,13 +214,19 @@ class PreferenceSearch:
         items = self._similar_items_together(s.movable if among is None else s.movable & among)
         last_step = int(s.scalars[columns.STEPS]) + _BASE_STEPS + _STEPS_PER_POD * len(items)
         patience, n_nodes = _FIRST_PATIENCE, len(s.open)
-        while s.scalars[columns.STEPS] < last_step and not deadline.expired:
+        while s.scalars[columns.STEPS] < last_step and not self._is_over(deadline):
             n_gains = self._sweep(items, NODE_PAIR, _HEAVY_PATIENCE_FACTOR * patience, deadline)
+            n_gains += self._sweep(items, ONE_ZONE, _HEAVY_PATIENCE_FACTOR**2 * patience, deadline)
             n_gains += self._sweep(items, 0, patience, deadline)
             if not n_gains and patience >= n_nodes:
                 return
             if n_gains * patience <= len(items):
                 patience = min(2 * patience, n_nodes)
+
+    def _is_over(self, deadline: Deadline) -> bool:
+        return deadline.expired and (
+            not self._is_compiled or self.state.scalars[columns.STEPS] >= self._min_steps
+        )
 
     def _escape_local_minima(self, deadline: Deadline) -> None:
         """While a few items have a heavy cost, perturb the best placement and descend again."""
@@ -260,7 +271,7 @@ class PreferenceSearch:
         size = max((_INTERPRETED_BATCH if is_slow else _BATCH) // patience, 1)
         n_gains = 0
         for first in range(0, len(items), size):
-            if deadline.expired:
+            if self._is_over(deadline):
                 break
             n_gains += self.run_task(search.PREFER, items[first : first + size], min_weight, patience)
         return n_gains
