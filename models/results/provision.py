@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..certificate import Certificate, Premises
-from ..plan import MethodStats, Plan, Proof, Sense
+from ..plan import Exposure, MethodStats, Plan, Proof, Sense
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
 
@@ -79,10 +79,14 @@ class NodeRepair(PlanModel):
 
 
 class UnsteeredPurchase(PlanModel):
-    """A purchase on which kube-scheduler itself places the pods, and its `kubestow what-if` file."""
+    """A purchase on which kube-scheduler itself places the pods, and its `kubestow what-if` file.
+
+    `exposure` has the workloads that kube-scheduler then leaves on one node or in one zone.
+    """
 
     purchase: Purchase
     changes: dict[str, Any]
+    exposure: Exposure = Exposure()
 
 
 class Provision(DocumentModel):

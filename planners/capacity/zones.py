@@ -64,24 +64,37 @@ def with_fewest_exposed(
 
 def _equivalent_purchases(limits: PurchaseLimits, counts: Counts, zones: set[str]) -> Iterator[Counts]:
     """Yield purchases with fewer nodes in some zones: an even one, and then those that shift one node."""
+    if (even := evened(limits, counts, zones)) != counts:
+        yield even
     offers = limits.catalogue.offers
-    by_price: dict[int, list[int]] = defaultdict(list)
-    for k, offer in enumerate(offers):
-        by_price[offer.price].append(k)
-    even, shifted = list(counts), []
-    for k in (k for k, count in enumerate(counts) if count and offers[k].zone in zones):
-        others = [other for other in by_price[offers[k].price] if offers[other].zone != offers[k].zone]
-        for other in sorted(
-            others, key=lambda other: (offers[other].group != offers[k].group, counts[other])
-        ):
-            shifted.append(tuple(n - (j == k) + (j == other) for j, n in enumerate(counts)))
+    for k, others in _substitutes(limits, counts, zones):
+        for other in sorted(others, key=lambda j: (offers[j].group != offers[k].group, counts[j])):
+            purchase = tuple(n - (j == k) + (j == other) for j, n in enumerate(counts))
+            if limits.permit(purchase) and limits.reaches_minimum(purchase):
+                yield purchase
+
+
+def evened(limits: PurchaseLimits, counts: Counts, zones: set[str]) -> Counts:
+    """Spread a purchase's nodes in some zones evenly over all zones, if the limits allow that."""
+    offers, even = limits.catalogue.offers, list(counts)
+    for k, others in _substitutes(limits, counts, zones):
         siblings = [other for other in others if offers[other].group == offers[k].group] or others
         while siblings and even[k] > even[emptiest := min(siblings, key=even.__getitem__)] + 1:
             even[k] -= 1
             even[emptiest] += 1
-    for purchase in (tuple(even), *shifted):
-        if purchase != counts and limits.permit(purchase) and limits.reaches_minimum(purchase):
-            yield purchase
+    purchase = tuple(even)
+    return purchase if limits.permit(purchase) and limits.reaches_minimum(purchase) else counts
+
+
+def _substitutes(limits: PurchaseLimits, counts: Counts, zones: set[str]) -> Iterator[tuple[int, list[int]]]:
+    """Yield each bought offer of some zones, with the offers of the same price in other zones."""
+    offers = limits.catalogue.offers
+    by_price: dict[int, list[int]] = defaultdict(list)
+    for k, offer in enumerate(offers):
+        by_price[offer.price].append(k)
+    for k, offer in enumerate(offers):
+        if counts[k] and offer.zone in zones:
+            yield k, [other for other in by_price[offer.price] if offers[other].zone != offer.zone]
 
 
 def renamed_nodes(provisioning: ProvisioningProblem, old: Counts, new: Counts) -> dict[str, str]:

@@ -12,7 +12,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
-from ..rounds.exposure import exposure_warnings
+from ..rounds.exposure import exposure_lines, exposure_warnings
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.text import count, listed, unchecked_remark
@@ -30,7 +30,7 @@ def provision_report(answer: Provision) -> RenderableType:
             for item in answer.repairs
         ),
         *_saving(answer),
-        *exposure_warnings(answer.plan.exposure),
+        *_exposure(answer),
         *_purchases(answer),
         *_new_node_table(answer),
         *_tiers(answer),
@@ -75,6 +75,15 @@ def _is_priced(purchase: Purchase) -> bool:
 def _nodes_and_price(purchase: Purchase) -> str:
     price = f" at a total price of {format_amount(purchase.price)}" if _is_priced(purchase) else ""
     return count(purchase.nodes, "node") + price
+
+
+def _exposure(answer: Provision) -> list[RenderableType]:
+    """Warn of exposed workloads, for each purchase of the headlines."""
+    if answer.unsteered is None:
+        return exposure_warnings(answer.plan.exposure)
+    steered = (f"With steering: {line}" for line in exposure_lines(answer.plan.exposure))
+    lines = (*exposure_lines(answer.unsteered.exposure, is_searched=False), *steered)
+    return [Text(f"  {line}", "yellow") for line in lines]
 
 
 def _purchases(answer: Provision) -> list[RenderableType]:

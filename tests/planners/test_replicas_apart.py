@@ -6,16 +6,21 @@ import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
 from support.generators.moves import moves_round
+from support.runners.kernels import ensure_compiled
 from support.runners.rendering import rendered
 from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
+from kubestow.framework.planning.measures.replicas import exposure_of
 from kubestow.framework.rules import spread
+from kubestow.framework.state.moves import Bind
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.planners.capacity.consolidate import search as consolidation_search
 from kubestow.planners.capacity.consolidate.answer import consolidate
+from kubestow.planners.capacity.provision import search as provision_search
+from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.check.moves import check_moves
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.rebalance import api as rebalance_api
@@ -23,11 +28,17 @@ from kubestow.planners.disruption.rebalance import final_passes, local_method
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.reports.changes.drain import drain_report
+from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.changes.rebalance import rebalance_report
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.solver.arrays.counters import Rule
 from kubestow.solver.deadline import Deadline
+from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.options import SolveOptions
+from kubestow.solver.plans.objective import evaluate_outcome
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.polish.candidate import EditablePlan
+from kubestow.solver.polish.relocation import relocate
 from kubestow.solver.preferences.costs import preference_terms
 from kubestow.studies.batch import study
 
@@ -175,6 +186,44 @@ def test_first_nodes_of_a_cluster_are_bought_in_several_zones(node_groups):
     snapshot = cluster(node("full", cpu="0", zone="a"), replica("web").times(4))
     answer = ks.provision(snapshot, node_groups, workers=1).answer
     assert len({each.node.split("-")[1] for each in answer.plan.bindings}) == 2  # names are GROUP-ZONE-new-N
+
+
+def needing_steering():
+    """kube-scheduler gives each replica a new node of its own, so the large pod needs a third."""
+    replicas, large = replica("web").created(9).times(2), pod("large").req(cpu="2").created(1)
+    return cluster(node("full", cpu="0", zone="x"), replicas, large)
+
+
+def test_unsteered_purchase_is_spread_over_the_zones(node_groups, monkeypatch):
+    monkeypatch.setattr(provision_search, "polish", lambda _: None)  # which would spread the best purchase
+    monkeypatch.setattr(
+        provision_search, "_improve", lambda state, packing: state.try_purchase(state.best.counts)
+    )
+    unsteered = ks.provision(needing_steering(), node_groups, workers=1).answer.unsteered
+    assert ([each.count for each in unsteered.purchase.bought], unsteered.exposure.workloads) == ([1] * 3, ())
+
+
+def test_provision_names_the_exposed_workloads_of_both_purchases():
+    group = {"name": "g", "price": 1, "zones": ["a"], "template": {"allocatable": {"cpu": "2"}}}
+    catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
+    answer = provision(needing_steering(), catalogue, apply_changes, options=OPTIONS)
+    assert (answer.unsteered.exposure.counts, answer.plan.exposure.counts) == ((0, 1), (1, 1))
+    text = " ".join(rendered(provision_report(answer)).split())
+    assert (
+        "end in one zone: ReplicaSet default/web (a). With steering: All replicas of 1 workload end on"
+        in text
+    )
+
+
+def test_compiled_search_separates_replicas_however_short_its_time():
+    ensure_compiled(search_kernel)
+    nodes = (node(f"n{k}", zone=str(k % 3)) for k in range(30))
+    indexed = build_cluster(cluster(*nodes, *(replica(f"w{k}").times(2) for k in range(30))))
+    stacked = Outcome.without_roles([Bind(i, i // 2) for i in range(60)], {})
+    plan = EditablePlan(indexed, stacked, evaluate_outcome(indexed, stacked), "none")
+    assert exposure_of(indexed, plan.end, stacked.placed).counts == (30, 30)
+    relocate(plan, {}, seconds=1e-9)
+    assert exposure_of(indexed, plan.end, stacked.placed).counts == (0, 0)
 
 
 def test_soft_taint_does_not_put_all_replicas_on_one_node():

@@ -147,6 +147,7 @@ def _document(
         unsteered = UnsteeredPurchase(
             purchase=_purchase(provisioning, result.unsteered),
             changes=catalogue.change_set(result.unsteered.counts).document(),
+            exposure=result.unsteered.exposure,
         )
     return Provision(
         instance=snapshot.name,

@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from ....framework.planning.measures.replicas import workloads
 from ....models.kubernetes.node import ZONE
-from ....models.plan import Exposure
 from ....solver.deadline import Deadline
 from ....solver.timetable import preference_seconds
 from ..zones import renamed_nodes, with_fewest_exposed
 
 if TYPE_CHECKING:
+    from ....models.plan import Exposure
     from .state import PurchaseState
     from .trial import Counts, PurchaseEvaluation
 
@@ -32,7 +32,7 @@ def polish(state: PurchaseState) -> None:
         needs_more_steering = other.greedy_placed < min(best.greedy_placed, other.placed_by_level)
         return other if other.objective <= best.objective and not needs_more_steering else None
 
-    if state.best.plan.scheduler == "greedy" and _describe(state.best)[1].workloads:
+    if state.best.plan.scheduler == "greedy" and state.best.exposure.workloads:
         state.keep_unless_worse(in_zones(state.best, state.best.counts) or state.best)
     cluster = state.problem.cluster
     zones = None
@@ -44,4 +44,4 @@ def polish(state: PurchaseState) -> None:
 
 
 def _describe(evaluation: PurchaseEvaluation) -> tuple[Counts, Exposure]:
-    return evaluation.counts, evaluation.plan.exposure or Exposure()
+    return evaluation.counts, evaluation.exposure

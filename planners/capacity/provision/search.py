@@ -42,7 +42,7 @@ from .order import PurchaseLimits
 from .sample import sample_offers
 from .state import PurchaseState
 from .supply import Supply
-from .unsteered import UnsteeredSearch
+from .unsteered import UnsteeredSearch, try_even_zones
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -167,6 +167,8 @@ def search(
         answer_seconds = timetable.output_seconds
     else:
         greedy_seconds = trial_seconds = _evaluate_in_turn(provisioning, [*purchases.values()], deadline)
+        if not steered:  # the autoscaler buys in one zone, and its purchase may become the unsteered one
+            try_even_zones(supply, min(provisioning.evaluations.values(), key=lambda each: each.objective))
         # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
         unsteered_seconds = min(
             _UNSTEERED_EVALUATIONS * trial_seconds, _MAX_UNSTEERED_SHARE * deadline.remaining
@@ -306,7 +308,7 @@ def _note_omissions(timetable: PlannerTimetable, state: PurchaseState, *, is_bas
         timetable.omit("evaluate every Cluster Autoscaler estimate")
     if state.best.greedy is None:
         timetable.omit("compare the plan with kube-scheduler's on the same nodes")
-    if state.late_greedy is not None and state.best.plan.exposure and state.best.plan.exposure.workloads:
+    if state.late_greedy is not None and state.best.exposure.workloads:
         timetable.omit("try other zones for the new nodes")
 
 

@@ -23,7 +23,7 @@ from ....models.inputs.changes import names_of_new_nodes
 from ....models.lifecycle.daemons import is_daemon, is_mirror, target_node
 from ....models.lifecycle.owners import owner_key
 from ....models.memory import collection_paused
-from ....models.plan import Plan, Stats
+from ....models.plan import Exposure, Plan, Stats
 from ....models.progress import ignore_progress
 from ....solver.api import solve_both, solve_greedy_round
 from ....solver.ordering.decoding import apply_and_fill, salvage
@@ -91,6 +91,11 @@ class PurchaseEvaluation:
         """The same purchase, with kube-scheduler's plan."""
         assert self.greedy is not None
         return replace(self, plan=self.greedy, placed_by_level=self.greedy_placed, proven=False)
+
+    @property
+    def exposure(self) -> Exposure:
+        """The workloads that the plan leaves on one node or in one zone."""
+        return self.plan.exposure or Exposure()
 
     @property
     def objective(self) -> Objective:

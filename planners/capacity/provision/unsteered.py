@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....solver.deadline import monotonic
+from ..zones import evened
 from .supply import offer_of_each_node
 
 if TYPE_CHECKING:
@@ -36,6 +37,12 @@ _DOUBLINGS: Final = 3
 _EXTRA_NODE_WEIGHT: Final = 1e3
 
 
+def try_even_zones(supply: Supply, trial: PurchaseEvaluation) -> None:
+    """Run greedy with a trial's nodes spread over the zones, if that leaves workloads in one zone."""
+    zones = {each.zone for each in trial.exposure.workloads if each.zone}
+    supply.provisioning.evaluate_greedy(evened(supply.limits, trial.counts, zones))
+
+
 class UnsteeredSearch:
     """Adds nodes for the pods that greedy leaves pending, and then takes nodes away again.
 
@@ -56,8 +63,14 @@ class UnsteeredSearch:
         """Return the purchase with greedy's plan, or None if no purchase that was tried suffices."""
         self._add_nodes()
         self._multiply_purchase()
-        cheapest = self._cheapest()
-        return None if cheapest is None else self._remove_nodes(cheapest)
+        self._even_out_zones()  # removing nodes may use up the time
+        self._remove_nodes()
+        self._even_out_zones()
+        return self._cheapest()
+
+    def _even_out_zones(self) -> None:
+        if (cheapest := self._cheapest()) is not None and self._has_time():
+            try_even_zones(self._supply, cheapest)
 
     def _greedy(self, counts: Counts, likely_next: Counts | None = None) -> PurchaseEvaluation:
         """Return a purchase with greedy's plan. A spare core tries `likely_next`, for `_cheapest`."""
@@ -73,7 +86,11 @@ class UnsteeredSearch:
         sufficient = (
             trial.with_greedy_plan for trial in trials if trial.greedy_placed >= self._best.placed_by_level
         )
-        return min(sufficient, key=lambda trial: (trial.price, sum(trial.counts)), default=None)
+        return min(
+            sufficient,
+            key=lambda trial: (trial.price, sum(trial.counts), trial.exposure.counts),
+            default=None,
+        )
 
     def _has_time(self) -> bool:
         return self._trials < _MAX_TRIALS and self._deadline.remaining > self._seconds
@@ -129,13 +146,15 @@ class UnsteeredSearch:
                 counts = self._supply.limits.with_one_node([offer], counts)
             self._greedy(counts)
 
-    def _remove_nodes(self, cheapest: PurchaseEvaluation) -> PurchaseEvaluation:
-        """Remove nodes while greedy still places enough pods.
+    def _remove_nodes(self) -> None:
+        """Remove nodes from the cheapest purchase while greedy still places enough pods.
 
         Each try removes several nodes of one offer. After a failure, that offer's next try removes half as
         many.
         """
         supply, best = self._supply, self._best
+        if (cheapest := self._cheapest()) is None:
+            return
         # The nodes to remove at once, by offer: at first half of those beyond the best purchase.
         steps = np.maximum((np.array(cheapest.counts) - best.counts + 1) // 2, 1)
         while cheapest.price > best.price and self._has_time():
@@ -159,4 +178,3 @@ class UnsteeredSearch:
                 cheapest = trial
             else:
                 steps[k] //= 2
-        return self._cheapest() or cheapest
