@@ -97,7 +97,7 @@ class CapacityDryRuns:
         """Recompute the stale results of `nodes`; `forced` holds each node's forced victim, or -1."""
         log = attempt.state.nominations.dirty_nodes
         changed_nominations = log.since(self._moment)
-        # The log does not reach back far enough, so any node may have changed.
+        # If the log does not reach back far enough, any node may have changed.
         self._inputs[0, slice(None) if changed_nominations is None else changed_nominations] = 0
         self._moment = log.moment
         attempt.victims.prepare(attempt.state, attempt.pdb_tracker, nodes)

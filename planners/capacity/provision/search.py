@@ -167,7 +167,8 @@ def search(
         answer_seconds = timetable.output_seconds
     else:
         greedy_seconds = trial_seconds = _evaluate_in_turn(provisioning, [*purchases.values()], deadline)
-        if not steered:  # the autoscaler buys in one zone, and its purchase may become the unsteered one
+        if not steered and trial_seconds < _SLOW_EXPANDER_SHARE * deadline.remaining:
+            # The autoscaler buys in one zone, and its purchase may become the unsteered one.
             try_even_zones(supply, min(provisioning.evaluations.values(), key=lambda each: each.objective))
         # Keep time after the methods, for `UnsteeredSearch` and then for building the result document.
         unsteered_seconds = min(
