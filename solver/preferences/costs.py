@@ -94,9 +94,8 @@ class _TermBuilder:
         by_class: dict[Hashable, list[int]] = defaultdict(list)
         for pod in candidates.tolist():
             if (info := cluster.pods[pod]).scheduler in cluster.profiles:
-                by_class[info.cls_ignoring_claims if info.initial_node < 0 else _running_class(info)].append(
-                    pod
-                )
+                key = info.cls_ignoring_claims if info.initial_node < 0 else _running_class(info)
+                by_class[key].append(pod)
         self._classes = [np.array(pods) for pods in by_class.values()]
         self._crowded: set[tuple[int, bytes]] = set()  # the key and the pods of each counter of pairs
 

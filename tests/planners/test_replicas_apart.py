@@ -287,7 +287,7 @@ def test_replicas_stay_apart_without_time_for_a_final_pass(planner):
 @pytest.mark.slow
 @pytest.mark.usefixtures("no_time_for_final_passes")
 @pytest.mark.parametrize("seed", seeds(12, 150))
-def test_preferences_during_the_search_change_no_tier(seed, monkeypatch):
+def test_search_with_early_preferences_reaches_the_optimum_and_passes_check(seed, monkeypatch):
     snapshot, request = moves_round(seed, waiting=True), MoveRequest(goal="free-nodes")
     early = rebalance(snapshot, request, OPTIONS)
     monkeypatch.undo()

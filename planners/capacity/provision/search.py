@@ -54,6 +54,7 @@ if TYPE_CHECKING:
     from .trial import Counts, ProvisioningProblem, PurchaseEvaluation
 
 # The second expander is skipped if the first took more than both these seconds and this share of the time.
+# Trying the better purchase in other zones must fit in that share too.
 _SLOW_EXPANDER_SECONDS: Final = 2.0
 _SLOW_EXPANDER_SHARE: Final = 0.25
 # The worse expander's nodes are not built if it has this many more than the better one.
