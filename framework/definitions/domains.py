@@ -52,11 +52,24 @@ class Domains:
         The number of domains.
     present : bool[N]
         Which nodes have the label.
+    covers_all_nodes : bool
     bins : Bins
         The nodes that have the label, by domain.
     """
 
-    __slots__ = ("_bins", "_masks", "_subsets", "bins", "ids", "key", "numbers", "present", "size", "values")
+    __slots__ = (
+        "_bins",
+        "_masks",
+        "_subsets",
+        "bins",
+        "covers_all_nodes",
+        "ids",
+        "key",
+        "numbers",
+        "present",
+        "size",
+        "values",
+    )
 
     def __init__(self, key: str, nodes: Sequence[Node]) -> None:
         numbers: dict[str, int] = {}
@@ -71,6 +84,7 @@ class Domains:
         self.size = len(numbers)
         self.ids = ids
         self.present: Bools = ids >= 0
+        self.covers_all_nodes = bool(self.present.all())
         # Like `ids`, but nodes without the label go to an extra last bin, so that this can index an array.
         self._bins = np.where(self.present, ids, self.size).astype(np.intp)
         self.bins = Bins(self._bins, self.size)
@@ -89,7 +103,9 @@ class Domains:
         return bins
 
     def to_nodes(self, per_domain: NDArray[Any], missing: Any = 0) -> NDArray[Any]:
-        """Expand per-domain values to per-node values; nodes without the label get `missing`."""
+        """Expand per-domain values to per-node values; nodes without the label get `missing`. Read-only."""
+        if self.size == len(self.ids):  # each node is a domain, as with the hostname
+            return per_domain
         padded = np.empty(self.size + 1, dtype=per_domain.dtype)
         padded[:-1] = per_domain
         padded[-1] = missing

@@ -8,9 +8,8 @@ Source: kube-scheduler 1.34.1 framework/types.go (AffinityTerm), plugins/interpo
 """
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
 from functools import partial
-from typing import Final
+from typing import Final, NamedTuple
 
 from ...models.kubernetes.affinity import Affinity, PodAffinityTerm
 from ...models.kubernetes.label_index import LabelIndex
@@ -21,8 +20,7 @@ Namespaces = Mapping[str, Mapping[str, str]]
 """Namespace name to its labels."""
 
 
-@dataclass(frozen=True, slots=True)
-class AffinityTerm:
+class AffinityTerm(NamedTuple):
     """One (anti-)affinity term of a pod.
 
     Attributes
@@ -68,8 +66,7 @@ class AffinityTerm:
         return self.selector.matches(labels)
 
 
-@dataclass(frozen=True, slots=True)
-class PodTerms:
+class PodTerms(NamedTuple):
     """All terms of one pod, by kind."""
 
     required_affinity: tuple[AffinityTerm, ...] = ()

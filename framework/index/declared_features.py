@@ -19,12 +19,12 @@ BIND_MOUNT_OPTIONS: Final = "VolumeBindMountOptions"  # 1.37
 def required_features(spec: PodSpec) -> frozenset[str]:
     """Return the features that a pod needs of its node."""
     features: set[str] = set()
-    containers = (*spec.containers, *spec.init_containers)
-    if any(rule.action == "RestartAllContainers" for c in containers for rule in c.restart_policy_rules):
-        features.add(RESTART_ALL)
-    # The parser keeps only the volume mounts that have bind mount options.
-    if any(container.volume_mounts for container in containers):
-        features.add(BIND_MOUNT_OPTIONS)
+    for container in (*spec.containers, *spec.init_containers):
+        for rule in container.restart_policy_rules:
+            if rule.action == "RestartAllContainers":
+                features.add(RESTART_ALL)
+        if container.volume_mounts:  # the parser keeps only those that have bind mount options
+            features.add(BIND_MOUNT_OPTIONS)
     if spec.host_network and spec.host_users is False:
         features.add(HOST_NETWORK_USERS)
     return frozenset(features)

@@ -40,18 +40,32 @@ class Matcher:
         The matcher's number in its `MatcherIndex`.
     weight_by_count_class : mapping
         The positive weight of each count class that counts.
-    count_classes, amounts : int64[K]
-        The same as arrays, by ascending count class.
     """
 
-    __slots__ = ("_n_count_classes", "amounts", "count_classes", "number", "weight_by_count_class")
+    __slots__ = ("_arrays", "_n_count_classes", "number", "weight_by_count_class")
 
     def __init__(self, number: int, weight_by_count_class: Mapping[int, int], n_count_classes: int) -> None:
         self.number = number
         self.weight_by_count_class = dict(sorted(weight_by_count_class.items()))
-        self.count_classes: Ints = np.array(list(self.weight_by_count_class), dtype=np.int64)
-        self.amounts: Ints = np.array(list(self.weight_by_count_class.values()), dtype=np.int64)
         self._n_count_classes = n_count_classes
+        self._arrays: Ints | None = None
+
+    @property
+    def count_classes(self) -> Ints:
+        """The count classes that count, ascending; int64[K]."""
+        return self._row(0)
+
+    @property
+    def amounts(self) -> Ints:
+        """Their weights; int64[K]."""
+        return self._row(1)
+
+    def _row(self, number: int) -> Ints:
+        if self._arrays is None:  # most matchers never need them
+            weights = self.weight_by_count_class
+            self._arrays = np.array([list(weights), list(weights.values())], dtype=np.int64)
+        row: Ints = self._arrays[number]
+        return row
 
     def weights_of(self, queried: Ints) -> Ints:
         """Return the weights of the `queried` count classes, 0 for those that do not count."""
@@ -114,8 +128,9 @@ class MatcherIndex:
         key = tuple(terms)
 
         def weigh() -> dict[int, int]:
-            selections = [set(self.select(*term)) for term in key]
-            matching = set.intersection(*selections) if key else set(range(len(self.label_classes)))
+            matching: Iterable[int] = self.select(*key[0]) if key else range(len(self.label_classes))
+            for term in key[1:]:
+                matching = set(matching).intersection(self.select(*term))
             return {
                 count_class: 1
                 for label_class in matching

@@ -153,7 +153,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         if (
             not rules.affinity_domains
             and not rules.anti_affinity
-            and not any(counts.any() for counts in existing)
+            and not any(map(np.count_nonzero, existing))
         ):
             return None
         affinity: list[Ints] = []
@@ -171,7 +171,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
     def filter_all(self, data: _Counts, state: "State", i: int) -> Verdicts:
         """Return every node's verdict."""
-        return _verdicts(data, slice(None), self.cluster.n_nodes, lambda _: 0)
+        return _verdicts(data, slice(None), self.cluster.n_nodes, None)
 
     def filter_after_changes(self, data: _Counts, nodes: Ints, pods: Ints, at: Ints, by: Ints) -> Verdicts:
         """Filter some nodes as if pods were added to them or removed.
@@ -315,7 +315,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         data = _Preference()
         for domains, matcher, weight in self._preferences(i):
             counts = state.tally(matcher, domains.bins)
-            if counts.any():
+            if np.count_nonzero(counts):
                 before = data.per_key.get(domains.key)
                 data.per_key[domains.key] = counts * weight if before is None else before + counts * weight
         return data if data.per_key else None
@@ -336,8 +336,8 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return (float(MAX_NODE_SCORE) * shares).astype(np.int64)
 
 
-def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints | int]) -> Verdicts:
-    """Filter `size` nodes, given how much each adds to the count of a rule.
+def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], Ints] | None) -> Verdicts:
+    """Filter `size` nodes, given how much each adds to the count of a rule, if anything.
 
     The pod's affinity takes precedence over its anti-affinity, and that over the others' anti-affinity.
     """
@@ -348,9 +348,12 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
         (_ANTI_AFFINITY, rules.anti_affinity, data.anti_affinity),
     ):
         for rule, counts in zip(repelling, counted, strict=True):
-            in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
-            verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
-    added_matches = 0 if rules.affinity is None else added(rules.affinity)
+            if added is None:
+                verdicts[rule.domains.to_nodes(counts > 0, missing=False)[nodes]] = verdict
+            else:
+                in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
+                verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
+    added_matches = 0 if rules.affinity is None or added is None else added(rules.affinity)
     # If no pod matches anywhere, a pod that matches its own terms may be the first of its group.
     is_first_of_group = (
         data.total_matches + added_matches * len(rules.affinity_domains) == 0

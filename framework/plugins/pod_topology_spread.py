@@ -21,7 +21,6 @@ Source: kube-scheduler 1.34.1 plugins/podtopologyspread (filtering.go, scoring.g
 
 import math
 from dataclasses import dataclass
-from itertools import compress
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
@@ -55,32 +54,31 @@ _FEW_DOMAINS: Final = 32
 """Up to this many domains, plain numbers are faster than arrays."""
 
 
+class _EligibleDomains(NamedTuple):
+    """The eligible nodes (bool[N]), the ascending numbers of the domains that have one, and their bins."""
+
+    nodes: Bools
+    numbers: Ints
+    bins: Bins
+
+
 @dataclass(slots=True, eq=False)
 class _Rule:
     """The placement-independent part of a hard constraint, for one class of pods.
 
-    `exists` marks the domains that have an eligible node. `matcher` selects the pods that PreFilter counts,
-    and `update_matcher` those that AddPod and RemovePod count. As upstream, the two differ for an empty
-    selector. `self_match` is 1 if the pod matches its own selector, and otherwise 0.
+    `matcher` selects the pods that PreFilter counts, and `update_matcher` those that AddPod and RemovePod
+    count. As upstream, the two differ for an empty selector. `self_match` is 1 if the pod matches its own
+    selector, and otherwise 0.
     """
 
     domains: Domains
-    eligible: Bools
-    bins: Bins
-    exists: Bools
+    eligible: _EligibleDomains
     matcher: Matcher | None
     update_matcher: Matcher
     max_skew: int
     self_match: int
     min_domains: int
     below_min_domains: bool
-    _exists_as_list: list[bool]
-
-    def min_count(self, counts: Ints) -> int:
-        """Return the smallest count of an existing domain, infinite if there is none."""
-        if len(counts) > _FEW_DOMAINS:
-            return int(counts.min(initial=_INFINITE, where=self.exists))
-        return min(compress(counts.tolist(), self._exists_as_list), default=_INFINITE)
 
     def within(self, counts: Ints, limit: int) -> Bools:
         """Return the nodes whose domain has a count of no more than `limit`; bool[N], shared."""
@@ -109,28 +107,26 @@ class _SoftRules:
 
 @dataclass(slots=True, eq=False)
 class _Count:
-    """A rule with its current counts; `min_count` is the smallest, infinite if there is none."""
+    """A rule with its current counts.
+
+    `min_domain` is the first eligible domain with the smallest count, which is `min_count`. They are -1 and
+    infinite if there is none.
+    """
 
     rule: _Rule
     counts: Ints
+    min_domain: int
     min_count: int
-    _cached_lowest: "_Lowest | None" = None
-
-    @property
-    def min_domain(self) -> int:
-        """The first domain with the smallest count, -1 if there is none."""
-        return self._lowest().min_domain
+    _second_smallest: int | None = None
 
     @property
     def second_smallest(self) -> int:
         """The smallest count of the other domains, infinite if there is none."""
-        return self._lowest().second_smallest
-
-    def _lowest(self) -> "_Lowest":
-        """Return `min_domain` and `second_smallest`, computed on first use."""
-        if self._cached_lowest is None:
-            self._cached_lowest = _find_lowest(np.where(self.rule.exists, self.counts, _INFINITE))
-        return self._cached_lowest
+        if self._second_smallest is None:
+            counts = np.append(self.counts[self.rule.eligible.numbers], _INFINITE)
+            counts[counts.argmin()] = _INFINITE
+            self._second_smallest = counts.item(counts.argmin())
+        return self._second_smallest
 
     def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
         """Filter some nodes after their domains' counts have changed by `deltas`; uint8[len(nodes)]."""
@@ -210,10 +206,10 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Filter every node by its first constraint that fails."""
         verdicts: Verdicts | None = None
         for count in data:
-            by_domain = np.full(count.rule.domains.size + 1, _NO_KEY, dtype=np.uint8)
-            by_domain[:-1] = np.where(count.counts > count.limit(), _SKEWED, 0)
-            rule_result = by_domain[count.rule.domains.ids]  # id -1 (no label) selects the last entry
-            verdicts = rule_result if verdicts is None else np.where(verdicts == 0, rule_result, verdicts)
+            fails = ~count.rule.within(count.counts, count.limit())
+            # A node that has the label counts twice, which gives `_SKEWED`.
+            rule_result = fails.view(np.uint8) + (fails & count.rule.domains.present).view(np.uint8)
+            verdicts = rule_result if verdicts is None else verdicts + rule_result * (verdicts == 0)
         assert verdicts is not None  # without a constraint the plugin skips
         return verdicts
 
@@ -247,7 +243,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         for count in data:
             deltas: Ints = np.zeros(len(nodes), dtype=np.int64)
             np.add.at(deltas, at, by * count.rule.update_matcher.weights_of(count_classes))
-            rule_result = count.verdicts_after(nodes, deltas * count.rule.eligible[nodes])
+            rule_result = count.verdicts_after(nodes, deltas * count.rule.eligible.nodes[nodes])
             verdicts = np.where(verdicts == 0, rule_result, verdicts)
         return verdicts
 
@@ -264,7 +260,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         for c, count in enumerate(fork.counts):
             if (
                 count_class in count.rule.update_matcher.weight_by_count_class
-                and count.rule.eligible[fork.node]
+                and count.rule.eligible.nodes[fork.node]
             ):
                 fork.deltas[c] += by
 
@@ -272,11 +268,11 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Filter the node by its first constraint that fails."""
         for count, delta in zip(fork.counts, fork.deltas, strict=True):
             rule = count.rule
-            domain = int(rule.domains.ids[fork.node])
+            domain = rule.domains.ids.item(fork.node)
             if domain < 0:
                 return _NO_KEY
             if not delta:
-                if count.counts[domain] > count.limit():
+                if count.counts.item(domain) > count.limit():
                     return _SKEWED
                 continue
             matching, minimum = self._count_and_minimum(count, domain, delta)
@@ -314,7 +310,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
                 facts = {"topologyKey": key, "domain": value, "matching": matching, "minimum": minimum}
                 facts |= {"skew": skew, "maxSkew": max_skew}
                 if rule.below_min_domains:
-                    domains = int(rule.exists.sum())
+                    domains = len(rule.eligible.numbers)
                     facts |= {"domains": domains, "minDomains": rule.min_domains}
                     minimum_text = (
                         f"minimum taken as 0: eligible domains {domains} < minDomains {rule.min_domains}"
@@ -373,26 +369,22 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
 
 def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) -> _Rule:
     domains = cluster.domains(constraint.topology_key)
-    eligible = spread.eligible_nodes(cluster, i, constraint)
-    _, exists, bins = _eligible_domains(cluster, domains, eligible)
-    matcher = spread.count_matcher(cluster, constraint)
-    namespace = frozenset((constraint.namespace,))
-    if constraint.selector is None:
-        update_matcher = cluster.matchers.sum_of(())  # matches no pod
-    else:
-        update_matcher = cluster.matchers.pods(namespace, constraint.selector)
+    eligible = _eligible_domains(cluster, domains, spread.eligible_nodes(cluster, i, constraint))
+    matcher = update_matcher = spread.count_matcher(cluster, constraint)
+    if update_matcher is None:  # an empty selector matches every pod, and the sum of no matchers none
+        namespace, selector = frozenset((constraint.namespace,)), constraint.selector
+        update_matcher = (
+            cluster.matchers.pods(namespace, selector) if selector else cluster.matchers.sum_of(())
+        )
     return _Rule(
         domains=domains,
         eligible=eligible,
-        bins=bins,
-        exists=exists,
         matcher=matcher,
         update_matcher=update_matcher,
         max_skew=constraint.max_skew,
         self_match=int(constraint.self_match),
         min_domains=constraint.min_domains,
-        below_min_domains=int(np.count_nonzero(exists)) < constraint.min_domains,
-        _exists_as_list=exists.tolist() if domains.size <= _FEW_DOMAINS else [],
+        below_min_domains=len(eligible.numbers) < constraint.min_domains,
     )
 
 
@@ -404,8 +396,11 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
     rules: list[_SoftRule] = []
     for constraint in constraints:
         domains = cluster.domains(constraint.topology_key)
-        counting = has_keys & spread.policy_mask(cluster, i, constraint)
-        bins = None if constraint.topology_key == _HOSTNAME else domains.bins_of(counting)
+        bins = None
+        if constraint.topology_key != _HOSTNAME:
+            bins = _eligible_domains(
+                cluster, domains, spread.counted_nodes(cluster, i, constraint, has_keys)
+            ).bins
         rules.append(_SoftRule(domains, bins, spread.count_matcher(cluster, constraint), constraint.max_skew))
     return _SoftRules(has_keys, rules)
 
@@ -423,23 +418,12 @@ def _count(rule: _Rule, state: "State") -> _Count:
     if rule.matcher is None:
         counts = np.zeros(rule.domains.size, dtype=np.int64)
     else:
-        counts = state.tally(rule.matcher, rule.bins, alive=True)
-    return _Count(rule, counts, rule.min_count(counts))
-
-
-class _Lowest(NamedTuple):
-    """The first domain with the smallest count, and the smallest count among the other domains."""
-
-    min_domain: int
-    second_smallest: int
-
-
-def _find_lowest(counts: Ints) -> _Lowest:
-    """Return the result for the counts by domain."""
-    if not counts.size:
-        return _Lowest(min_domain=-1, second_smallest=_INFINITE)
-    second_smallest = int(np.partition(counts, 1)[1]) if counts.size > 1 else _INFINITE
-    return _Lowest(int(counts.argmin()), second_smallest)
+        counts = state.tally(rule.matcher, rule.eligible.bins, alive=True)
+    numbers = rule.eligible.numbers
+    if not numbers.size:
+        return _Count(rule, counts, -1, _INFINITE)
+    min_domain = numbers.item(counts[numbers].argmin())
+    return _Count(rule, counts, min_domain, counts.item(min_domain))
 
 
 def _round(values: NDArray[np.float64]) -> Ints:
@@ -449,6 +433,7 @@ def _round(values: NDArray[np.float64]) -> Ints:
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, domains, eligible: (domains.key, id(eligible)))
-def _eligible_domains(cluster: "Cluster", domains: "Domains", eligible: Bools) -> tuple[Bools, Bools, "Bins"]:
-    """Return the mask, its domains and their bins. Holding the mask keeps its id, the cache key, valid."""
-    return eligible, domains.exists(eligible), domains.bins_of(eligible)
+def _eligible_domains(cluster: "Cluster", domains: "Domains", eligible: Bools) -> _EligibleDomains:
+    """Return the domains of a shared mask. The result holds the mask, which keeps its id, the key, valid."""
+    numbers = domains.exists(eligible).nonzero()[0]
+    return _EligibleDomains(eligible, numbers, domains.bins_of(eligible))

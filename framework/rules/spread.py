@@ -25,7 +25,6 @@ from ..index.caches import Dependency, cached
 from ..index.fallback import falls_back
 from ..index.matchers import Matcher
 from ..index.node_selection import required_mask
-from ..index.podinfo import PodInfo
 from .tolerations import tolerated_mask
 
 if TYPE_CHECKING:
@@ -40,9 +39,9 @@ _SYSTEM_DEFAULTS: Final = (
 )
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class SpreadConstraint:
-    """One constraint of one pod, as the scheduler understands it.
+    """One constraint of one pod, as the scheduler understands it. It is shared, so do not modify it.
 
     Attributes
     ----------
@@ -122,14 +121,14 @@ def parse_constraint(
     )
 
 
-def _args(cluster: "Cluster", info: PodInfo) -> PodTopologySpreadArgs | None:
-    """Return the arguments of PodTopologySpread in the pod's profile; None if the plugin is disabled."""
-    profile = cluster.profiles.get(info.scheduler)
-    if profile is None or not (
-        profile.filters(names.POD_TOPOLOGY_SPREAD) or profile.scores(names.POD_TOPOLOGY_SPREAD)
-    ):
-        return None
-    return cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
+@cached(Dependency.INPUT, any_queue=True)
+def _args_by_profile(cluster: "Cluster") -> dict[str, PodTopologySpreadArgs]:
+    """Return the arguments of PodTopologySpread in each profile that enables the plugin."""
+    return {
+        name: cast("PodTopologySpreadArgs", profile.args(names.POD_TOPOLOGY_SPREAD))
+        for name, profile in cluster.profiles.items()
+        if profile.filters(names.POD_TOPOLOGY_SPREAD) or profile.scores(names.POD_TOPOLOGY_SPREAD)
+    }
 
 
 @cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
@@ -140,7 +139,7 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     selectors of the pod's services and its controller; if that selector is empty, there are none.
     """
     info = cluster.pods[i]
-    args = _args(cluster, info)
+    args = _args_by_profile(cluster).get(info.scheduler)
     if args is None:
         return ()
     constraints, selector = info.pod.spec.topology_spread_constraints, None
@@ -148,8 +147,10 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
         constraints = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
         selector = info.default_selector
     return tuple(
-        parse_constraint(c, index, info.pod, cluster.gates, selector, info.fallback_criteria_met)
-        for index, c in enumerate(constraints)
+        [
+            parse_constraint(c, index, info.pod, cluster.gates, selector, info.fallback_criteria_met)
+            for index, c in enumerate(constraints)
+        ]
     )
 
 
@@ -158,15 +159,13 @@ def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]
 
     Empty if the pod's profile does not filter with PodTopologySpread.
     """
-    profile = cluster.profiles.get(cluster.pods[i].scheduler)
-    if profile is None or not profile.filters(names.POD_TOPOLOGY_SPREAD):
-        return ()
-    return tuple(c for c in constraints_of(cluster, i) if c.is_hard)
+    hard = [c for c in constraints_of(cluster, i) if c.is_hard]
+    return tuple(hard) if hard and cluster.profile(i).filters(names.POD_TOPOLOGY_SPREAD) else ()
 
 
 def soft_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints of pod i that only score: ScheduleAnyway, and those that fell back."""
-    return tuple(c for c in constraints_of(cluster, i) if not c.is_hard)
+    return tuple([c for c in constraints_of(cluster, i) if not c.is_hard])
 
 
 def fallen_back_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
@@ -186,7 +185,7 @@ def requires_all_keys(cluster: "Cluster", i: int) -> bool:
 
     They are, unless the constraints are the system's defaults.
     """
-    args = _args(cluster, cluster.pods[i])
+    args = _args_by_profile(cluster).get(cluster.pods[i].scheduler)
     explicit = cluster.pods[i].pod.spec.topology_spread_constraints
     return bool(explicit) or args is None or args.defaulting_type != "System"
 
@@ -201,15 +200,21 @@ def nodes_with_keys(cluster: "Cluster", constraints: tuple[SpreadConstraint, ...
     return mask
 
 
-def policy_mask(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
-    """Return which nodes the constraint's inclusion policies let take part in the count; bool[N], shared."""
+def counted_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint, has_keys: Bools) -> Bools:
+    """Return the nodes of a shared mask that pass the constraint's inclusion policies; bool[N], shared."""
     spec = cluster.pods[i].pod.spec
-    mask = np.ones(cluster.n_nodes, dtype=np.bool_)
+    masks = [has_keys]
     if constraint.affinity_policy == "Honor":
-        mask = required_mask(cluster, spec.node_selector, spec.required_node_affinity)
+        masks.append(required_mask(cluster, spec.node_selector, spec.required_node_affinity))
     if constraint.taints_policy == "Honor":
-        mask = mask & tolerated_mask(cluster, spec.tolerations)
-    return mask
+        masks.append(tolerated_mask(cluster, spec.tolerations))
+    return _intersection(cluster, masks)[0]
+
+
+@cached(Dependency.NODES | Dependency.TAINTS, key=lambda _cluster, masks: tuple(map(id, masks)))
+def _intersection(cluster: "Cluster", masks: list[Bools]) -> tuple[Bools, list[Bools]]:
+    """Return the intersection of shared masks, and these. Holding them keeps their ids, the key, valid."""
+    return cluster.arrays.shared(np.logical_and.reduce(masks)), masks
 
 
 @cached(
@@ -230,7 +235,7 @@ def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> 
         keyed = tuple(c for c in constraints_of(cluster, i) if c.when == HARD)
     else:
         keyed = hard_constraints(cluster, i)
-    return cluster.arrays.shared(nodes_with_keys(cluster, keyed) & policy_mask(cluster, i, constraint))
+    return counted_nodes(cluster, i, constraint, nodes_with_keys(cluster, keyed))
 
 
 def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple[Hashable, ...]:

@@ -40,7 +40,7 @@ def _required_labels(item: Requirement) -> list[_Label] | None:
 
 def _index_keys_of(labels: Mapping[str, str]) -> list[_Label | None]:
     """Return the index entries of an object; every object has the entry None."""
-    return [None, *labels.items(), *((key, None) for key in labels)]
+    return [None, *labels.items(), *[(key, None) for key in labels]]
 
 
 class LabelIndex:
@@ -64,20 +64,35 @@ class LabelIndex:
         """Return the positions of the matching objects, ascending."""
         scopes = index_scopes(namespaces)
         # Each requirement gives a list of candidates that includes all matches. Test the shortest list.
-        choices: list[Sequence[_Label | None]] = [[None]]
-        choices += [labels for labels in map(_required_labels, selector.requirements) if labels is not None]
-        postings = (
-            [self._postings.get((scope, label), ()) for scope in scopes for label in labels]
-            for labels in choices
-        )
-        shortest = min(postings, key=lambda lists: sum(map(len, lists)))
-        return sorted(
+        shortest = self._candidates(scopes, (None,))
+        for item in selector.requirements:
+            if (labels := _required_labels(item)) is not None:
+                candidates = self._candidates(scopes, labels)
+                if candidates[0] < shortest[0]:
+                    shortest = candidates
+        objects, (_, postings) = self._objects, shortest
+        matches = [
             number
-            for numbers in shortest
+            for numbers in postings
             for number in numbers
-            if (namespaces is None or self._objects[number][0] in namespaces)
-            and selector.matches(self._objects[number][1])
-        )
+            if (namespaces is None or objects[number][0] in namespaces)
+            and selector.matches(objects[number][1])
+        ]
+        matches.sort()
+        return matches
+
+    def _candidates(
+        self, scopes: Iterable[str | None], labels: Sequence[_Label | None]
+    ) -> tuple[int, list[Sequence[int]]]:
+        """Return the total length of the postings of some labels, and these postings."""
+        size = 0
+        postings: list[Sequence[int]] = []
+        for scope in scopes:
+            for label in labels:
+                if numbers := self._postings.get((scope, label)):
+                    size += len(numbers)
+                    postings.append(numbers)
+        return size, postings
 
 
 class SelectorIndex(Generic[T]):
@@ -90,7 +105,7 @@ class SelectorIndex(Generic[T]):
 
     def __init__(self, entries: Iterable[tuple[Scope, CompiledSelector, T]]) -> None:
         self._entries = list(entries)
-        self._postings: dict[tuple[str | None, _Label | None], list[int]] = {}
+        self._postings: dict[str | None, dict[_Label | None, list[int]]] = {}
         requirement_counts = Counter(
             (scope, item)
             for namespaces, selector, _ in self._entries
@@ -109,18 +124,18 @@ class SelectorIndex(Generic[T]):
                 if choices:
                     _, indexed_labels = min(choices, key=lambda choice: choice[0])
                 for label in indexed_labels:
-                    self._postings.setdefault((scope, label), []).append(number)
+                    self._postings.setdefault(scope, {}).setdefault(label, []).append(number)
 
     def matching(self, namespace: str, labels: Mapping[str, str]) -> list[T]:
         """Return the values of the selectors that match an object, in the order of the entries."""
         if not self._entries:
             return []
-        candidates = sorted(
-            number
-            for label in _index_keys_of(labels)
-            for scope in (namespace, None)
-            for number in self._postings.get((scope, label), ())
-        )
+        candidates: list[int] = []
+        for scope in (namespace, None):
+            if postings := self._postings.get(scope):
+                for label in _index_keys_of(labels):
+                    candidates += postings.get(label, ())
+        candidates.sort()
         return [
             value
             for namespaces, selector, value in map(self._entries.__getitem__, candidates)

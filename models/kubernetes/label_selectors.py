@@ -1,16 +1,15 @@
 """Label selectors and node selectors, as read and as compiled for matching.
 
 A selector is compiled once into a small hashable value, so that equal selectors of many pods are equal keys
-and are evaluated once.
+and are evaluated once. These values are named tuples, which hash several times faster than dataclasses.
 
 Sources: apimachinery labels/selector.go, component-helpers scheduling/corev1/nodeaffinity.
 """
 
 import re
 from collections.abc import Mapping
-from dataclasses import dataclass
 from functools import cached_property, lru_cache
-from typing import Annotated, Literal
+from typing import Annotated, Literal, NamedTuple
 
 from pydantic import Field
 
@@ -34,8 +33,7 @@ def int64(text: str) -> int | None:
     return number if number in _INT64 else None
 
 
-@dataclass(frozen=True, slots=True)
-class Requirement:
+class Requirement(NamedTuple):
     """One compiled condition on one label. `values` are sorted and unique."""
 
     key: str
@@ -69,8 +67,7 @@ def requirement(key: str, operator: NodeOperator, values: tuple[str, ...] = ()) 
     return Requirement(key, operator, tuple(sorted(set(values))))
 
 
-@dataclass(frozen=True, slots=True)
-class CompiledSelector:
+class CompiledSelector(NamedTuple):
     """A label selector ready to match: all requirements must hold; an empty one matches everything."""
 
     requirements: tuple[Requirement, ...] = ()
@@ -82,7 +79,10 @@ class CompiledSelector:
 
     def matches(self, labels: Mapping[str, str]) -> bool:
         """Whether labels satisfy every requirement."""
-        return all(item.matches(labels) for item in self.requirements)
+        for item in self.requirements:  # noqa: SIM110 - twice as fast as `all`
+            if not item.matches(labels):
+                return False
+        return True
 
     def and_also(self, *more: Requirement) -> "CompiledSelector":
         """Return the selector with further requirements."""
@@ -91,9 +91,7 @@ class CompiledSelector:
 
 def compile_requirements(requirements: tuple[Requirement, ...]) -> CompiledSelector:
     """Return a selector with its requirements in a canonical order, each once."""
-    return CompiledSelector(
-        tuple(sorted(set(requirements), key=lambda item: (item.key, item.operator, item.values)))
-    )
+    return CompiledSelector(tuple(sorted(set(requirements))))
 
 
 class LabelSelectorRequirement(KubeModel):
@@ -129,8 +127,7 @@ SharedSelector = Annotated[LabelSelector | None, interned()]
 """A field whose selector is parsed and compiled once, although a workload's objects repeat it."""
 
 
-@dataclass(frozen=True, slots=True)
-class CompiledTerm:
+class CompiledTerm(NamedTuple):
     """One term of a node selector: all its conditions hold; one without conditions matches no node.
 
     `unparsable` marks a term that upstream cannot parse: it matches no node, and as a preference it makes the
@@ -150,8 +147,7 @@ class CompiledTerm:
         )
 
 
-@dataclass(frozen=True, slots=True)
-class CompiledNodeSelector:
+class CompiledNodeSelector(NamedTuple):
     """A node selector ready to match: at least one term must hold, so an empty one matches no node."""
 
     terms: tuple[CompiledTerm, ...] = ()
