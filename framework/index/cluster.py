@@ -251,7 +251,7 @@ class Cluster:
         return tuple(resources)
 
     def _vector(self, amounts: Mapping[str, int]) -> tuple[int, ...]:
-        return tuple(amounts.get(name, 0) for name in self.resources)
+        return tuple([amounts.get(name, 0) for name in self.resources])
 
     def _fill_pod_amounts(self, requests: list[Requests]) -> int:
         """Set the amounts of each `PodInfo`, and return a bound for the overflow check.
@@ -266,10 +266,10 @@ class Cluster:
             first = representatives.setdefault(id(pod_requests), info)
             if first is info:
                 info.request = vector(pod_requests.request)
-                info.usage = (
-                    info.request if pod_requests.usage is pod_requests.request else vector(pod_requests.usage)
+                info.usage, info.score_request = (
+                    info.request if amounts is pod_requests.request else vector(amounts)
+                    for amounts in (pod_requests.usage, pod_requests.score_request)
                 )
-                info.score_request = vector(pod_requests.score_request)
                 info.nonzero = (
                     pod_requests.score_usage.get("cpu", 0),
                     pod_requests.score_usage.get("memory", 0),

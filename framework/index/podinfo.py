@@ -15,6 +15,7 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import (
+    has_own_scoring_requests,
     held_requests,
     pod_requests,
     running_scoring_requests,
@@ -173,7 +174,7 @@ class RequestsIndex:
 def _requests_of(pod: Pod, *, on_node: bool, gates: FeatureGates) -> Requests:
     """Compute all four variants. A pod's status counts only on a node, and with in-place resizing enabled."""
     request = pod_requests(pod)
-    scored = scoring_requests(pod)
+    scored = scoring_requests(pod) if has_own_scoring_requests(pod) else request
     status = pod.status
     may_be_resized = status.container_statuses or status.init_container_statuses or status.resources
     if pod.spec.resources is None and not (on_node and may_be_resized):

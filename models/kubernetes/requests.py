@@ -242,6 +242,15 @@ def _largest_total(pod: Pod, defaults: Mapping[str, Fraction], *, pod_level_resi
     return _as_integer_requests(total)
 
 
+def has_own_scoring_requests(pod: Pod) -> bool:
+    """Whether `scoring_requests` can differ from `pod_requests`."""
+    spec = pod.spec
+    return spec.resources is not None or not all(
+        container.resources.requests.keys() >= DEFAULT_REQUESTS.keys()
+        for container in (*spec.containers, *spec.init_containers)
+    )
+
+
 def scoring_requests(pod: Pod) -> dict[str, int]:
     """Return the requests of a pending pod as NodeResourcesFit scores them.
 
