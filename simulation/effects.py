@@ -12,7 +12,7 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from ..framework.cycle.preemption import GUARDED, NOT_HELPFUL, preempt
+from ..framework.cycle.preemption import GUARDED, preempt
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
 from ..framework.definitions.status import Code
@@ -278,10 +278,8 @@ class Effects:
         i = world.index.index_of(key)
         framework = framework_for(cluster, i)
         result = framework.filter_all(state, i, nominated=True)
-        for name in tried_nodes:
-            if name in cluster.node_index:
-                result.codes[cluster.node_index[name]] = NOT_HELPFUL.code  # preemption skips such nodes
-        preemption = preempt(framework, state, i, result, self.disruptions.pdb_tracker(cluster))
+        skipped = {cluster.node_index[name] for name in tried_nodes if name in cluster.node_index}
+        preemption = preempt(framework, state, i, result, self.disruptions.pdb_tracker(cluster), skipped)
         if preemption.best is None:
             world.record.write("PreemptionGivenUp", pod=key)
             world.queue.preempting.discard(uid)

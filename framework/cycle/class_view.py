@@ -167,7 +167,7 @@ class ClassView:
         self._n_nodes = n_nodes
         self._moment = NEVER
         self._node_change_moment = NEVER
-        self._static_mask: Bools = np.ones(n_nodes, dtype=np.bool_)
+        self._static_mask: Bools = np.empty(n_nodes, dtype=np.bool_)  # `refresh` fills this and `ranks`
         self._local_scorers: list[_LocalScorer] = []
         self.relative_scorers: list[ScorePlugin] = []
         self.error: Status | None = None
@@ -184,7 +184,7 @@ class ClassView:
         ]
         self._depends_only_on_load = all(plugin.depends_only_on_load(data) for plugin, data in local_plugins)
         self.key = self._sharing_key(cycle_state, static_ranking)
-        self.ranks: Ints = self._static_ranks.copy()
+        self.ranks: Ints = np.empty(n_nodes, dtype=np.int64)
         # For a few nodes, Python integers read through memory views are faster than array operations.
         self._static_mask_view = self._static_mask.data
         self._static_ranks_view = self._static_ranks.data
@@ -233,10 +233,10 @@ class ClassView:
         """Run the static filters, which ignore other pods, on one node or a range."""
         passes = True if cycle_state.excluded_nodes is None else ~cycle_state.excluded_nodes[nodes]
         for plugin, verdicts in cycle_state.active_filters:
-            if plugin.scope is Scope.NODE:  # its data is its verdict for every node
+            # The data of such a plugin is its verdict for every node.
+            if plugin.scope is Scope.NODE and np.count_nonzero(verdicts[nodes]):
                 passes &= verdicts[nodes] == 0
         self._static_mask[nodes] = passes
-        self.ranks[nodes] = _INFEASIBLE
 
     def refresh(
         self,
@@ -263,21 +263,25 @@ class ClassView:
         """
         dirty = self._catch_up(cycle_state, state, changed_nodes)
         if dirty is None or len(dirty) * 4 > self._n_nodes:  # beyond a quarter, evaluating all is faster
-            nodes = self._static_mask.nonzero()[0]
-        else:
-            static_mask = self._static_mask_view
-            stale = [n for n in set(dirty) if static_mask[n]]
-            if not stale:
-                return
-            if len(stale) <= _MAX_SINGLE_NODES and self._depends_only_on_load:
-                results = loads.points(
-                    view_number, state, stale, lambda nodes: self._evaluate(cycle_state, state, nodes)
-                )
-                self._record(stale, results)
-                return
+            passes = self._static_mask
+            for plugin, data in _local_filters(cycle_state):
+                passes = passes & plugin.passing(data, state, cycle_state.pod)
+            self.ranks.fill(_INFEASIBLE)
+            passed = passes.nonzero()[0]
+            points = self._points(cycle_state, state, passed)
+            self.ranks[passed] = self._static_ranks[passed] + points * self._n_nodes
+            return
+        static_mask = self._static_mask_view
+        stale = [n for n in set(dirty) if static_mask[n]]
+        if len(stale) > _MAX_SINGLE_NODES or (stale and not self._depends_only_on_load):
             nodes = np.array(stale, dtype=np.int64)
-        passes, points = self._evaluate(cycle_state, state, nodes)
-        self.ranks[nodes] = np.where(passes, self._static_ranks[nodes] + points * self._n_nodes, _INFEASIBLE)
+            passes, points = self._evaluate(cycle_state, state, nodes)
+            ranks = self._static_ranks[nodes] + points * self._n_nodes
+            self.ranks[nodes] = np.where(passes, ranks, _INFEASIBLE)
+        elif stale:
+            self._record(
+                stale, loads.points(view_number, state, stale, partial(self._evaluate, cycle_state, state))
+            )
 
     def _catch_up(
         self, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes
@@ -295,22 +299,25 @@ class ClassView:
             return pods_changed
         for n in set(fields_changed):
             self._filter_static(cycle_state, n)
+            self.ranks[n] = _INFEASIBLE
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
     def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the local filters, and the local scorers on the nodes that pass."""
-        passes = np.ones(len(nodes), dtype=np.bool_)
-        if len(nodes):
-            for plugin, data in _local_filters(cycle_state):
-                passes &= plugin.filter_nodes(data, state, cycle_state.pod, nodes) == 0
         points = np.zeros(len(nodes), dtype=np.int64)
-        passed = nodes[passes]
-        if len(passed):
-            points[passes] = sum(
-                plugin.score(data, state, cycle_state.pod, passed) * weight
-                for plugin, data, weight in self._local_scorers
-            )
+        passes = points == 0
+        for plugin, data in _local_filters(cycle_state):
+            passes &= plugin.filter_nodes(data, state, cycle_state.pod, nodes) == 0
+        points[passes] = self._points(cycle_state, state, nodes[passes])
         return passes, points
+
+    def _points(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> Ints:
+        """Return the weighted sum of the local scores of some nodes that pass."""
+        points = np.zeros(len(nodes), dtype=np.int64)
+        for plugin, data, weight in self._local_scorers if len(nodes) else ():
+            scores = plugin.score(data, state, cycle_state.pod, nodes)
+            points += scores if weight == 1 else scores * weight
+        return points
 
     def _record(self, nodes: Iterable[int], results: Iterable[Points]) -> None:
         """Record the results of a few nodes."""
@@ -331,8 +338,10 @@ class ClassView:
 
     def best(self, passed: Bools) -> int | None:
         """Return the node in `passed` (bool[N]) with the highest rank, or None if there is none."""
-        n = int(np.where(passed, self.ranks, _INFEASIBLE).argmax())
-        return n if passed[n] else None
+        if passed[n := int(self.ranks.argmax())]:
+            return n
+        nodes = passed.nonzero()[0]
+        return nodes.item(self.ranks[nodes].argmax()) if nodes.size else None
 
 
 def _local_filters(cycle_state: "CycleState") -> list[tuple[LocalFilter, Any]]:

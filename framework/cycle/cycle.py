@@ -119,14 +119,14 @@ class Cycle:
         if self.error or self.result is None:
             return self.error  # nothing else is known about a pod without nodes or without scores
         pre_filter = self.result.pre_filter
-        statuses = () if pre_filter is not None else self.result.status_counts(self.considered_nodes)
+        reasons = {} if pre_filter is not None else self.result.reason_counts(self.considered_nodes)
         post: list[str] = []
         if self.outcome == "unschedulable":
             post = [*self.post_filter]
             if self.preemption is not None:
                 post.append(self.preemption.message(n_nodes))
         n_considered = n_nodes if self.considered_nodes is None else int(self.considered_nodes.sum())
-        return fit_error(n_considered, statuses, pre_filter=pre_filter, post_filter=", ".join(post))
+        return fit_error(n_considered, reasons, pre_filter=pre_filter, post_filter=", ".join(post))
 
 
 def schedule_one(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Cycle:

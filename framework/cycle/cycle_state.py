@@ -4,7 +4,7 @@ Most plugins compute the same PreFilter data for a pod class in every cycle, so 
 Only the other, *stateful* plugins run again.
 """
 
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..plugins import FilterPlugin
 
@@ -14,14 +14,6 @@ if TYPE_CHECKING:
 
     from ..definitions.arrays import Bools
     from ..definitions.status import Status
-
-
-# `FilterResult` stores, for each node, the index in `CycleState.active_filters` of the filter that rejected
-# it, or:
-PASSED: Final = -1
-"""The node passed every filter."""
-OUTSIDE: Final = -2
-"""The node was not filtered, because the pod's node affinity names other nodes."""
 
 
 ActiveFilters = list[tuple[FilterPlugin, Any]]

@@ -1,50 +1,71 @@
 """The outcome of filtering one pod on all nodes.
 
-The result stores only which filter rejected each node, and that filter's *verdict*, a small integer that
-encodes the reason. The text of a node's status is built on demand.
-
-For each node, `rejected_by` holds the index of the rejecting filter in `CycleState.active_filters`, or one of
-the negative markers `PASSED` and `OUTSIDE` (not among the nodes that the pod names).
+The result stores each filter's *verdicts*, small integers that encode the reason (0 passes), and the mask of
+the nodes that this filter was the first to reject. Codes and texts are built on demand. N counts the nodes.
 """
 
 from collections import Counter
-from functools import cache
-from typing import TYPE_CHECKING, Final
+from collections.abc import Callable, Sequence
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from ..definitions import names
-from ..definitions.arrays import Ints, representatives
+from ..definitions.arrays import Bools, Ints, representatives
 from ..definitions.status import SUCCESS, Code, Status
-from .cycle_state import OUTSIDE, PASSED, CycleState
+from ..plugins.base import FilterPlugin, Verdicts
+from .cycle_state import CycleState
 from .node_filter import add_nominees
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from ..state.nominations import Nominees
     from ..state.state import State
 
 
 _BYTE: Final = 256
-"""The number of values that a verdict or a filter index can have, since each is stored in one byte."""
+"""The number of values that a verdict can have."""
 
 REASON_OUTSIDE: Final = "node(s) didn't satisfy plugin(s) [NodeAffinity]"
 STATUS_OUTSIDE: Final = Status(Code.UNRESOLVABLE, names.NODE_AFFINITY, (REASON_OUTSIDE,))
 
 
-@cache
-def _code_table(codes: tuple[tuple[Code, ...], ...]) -> NDArray[np.int8]:
-    """Return a flat table in which entry `filter index * _BYTE + verdict` is the `Code` of that verdict.
+class FilterRun(NamedTuple):
+    """One filter's verdicts on all nodes.
 
-    Two extra rows at the end serve the negative indices `OUTSIDE` and `PASSED`.
+    Attributes
+    ----------
+    with_nominees : bool
+        Whether the nominated pods were added to their nodes.
+    shortages : sequence of (str, bool[N])
+        For NodeResourcesFit, each reason with the nodes to which it applies.
     """
-    table = np.zeros((len(codes) + abs(OUTSIDE), _BYTE), dtype=np.int8)
-    for row, plugin_codes in zip(table, codes, strict=False):
-        row[: len(plugin_codes)] = plugin_codes
-    table[OUTSIDE] = Code.UNRESOLVABLE
-    return table.ravel()
+
+    plugin: FilterPlugin
+    data: Any
+    verdicts: Verdicts
+    with_nominees: bool = False
+    shortages: Sequence[tuple[str, Bools]] = ()
+
+    def count_reasons(
+        self, state: "State", i: int, nodes: Bools, status_on: Callable[[int], Status], counts: Counter[str]
+    ) -> None:
+        """Add the reasons of some rejected nodes to `counts`; `status_on` is called for few of them."""
+        plugin, data, verdicts = self.plugin, self.data, self.verdicts
+        if self.shortages:
+            for reason, is_short in self.shortages:
+                counts[reason] += int(np.count_nonzero(is_short & nodes))
+        elif plugin.fixed_reasons:
+            while nodes[n := int(nodes.argmax())]:
+                equal = nodes & (verdicts == verdicts[n])
+                for reason in plugin.reasons(plugin.fork(data, state, i, n), verdicts.item(n)):
+                    counts[reason] += int(np.count_nonzero(equal))
+                nodes = nodes ^ equal
+        elif (indices := nodes.nonzero()[0]).size:
+            keys = plugin.reason_keys(data, state, indices) * _BYTE + verdicts[indices]
+            for position, size in representatives(keys):
+                for reason in status_on(indices.item(position)).reasons:
+                    counts[reason] += size
 
 
 class FilterResult:
@@ -53,145 +74,135 @@ class FilterResult:
     Attributes
     ----------
     cycle_state : CycleState
-    codes : int8[N]
-        `Code` by node.
     state : State
         The state in which the pod was filtered.
-    pre_filter : Status or None
-        The status with which PreFilter rejected the pod. It is then the status of every node.
+    runs : list of FilterRun
+        In order: every filter, then once more without the nominated pods those that ran with them. The pod
+        must pass both ways.
+    passed : bool[N]
+        The nodes that passed all `runs`.
     """
 
-    __slots__ = (
-        "_nominees_on",
-        "_rejected_by",
-        "_verdicts",
-        "_with_nominees",
-        "codes",
-        "cycle_state",
-        "state",
-    )
-
-    def __init__(
-        self,
-        cycle: CycleState,
-        state: "State",
-        rejected_by: NDArray[np.int8],
-        verdicts: NDArray[np.uint8],
-        with_nominees: NDArray[np.bool_] | None = None,
-        nominees_on: "Callable[[int], Nominees] | None" = None,
-    ) -> None:
+    def __init__(self, cycle: CycleState, state: "State") -> None:
         self.cycle_state = cycle
         self.state = state
-        self._rejected_by = rejected_by
-        self._verdicts = verdicts
-        self._with_nominees = with_nominees  # the nodes that failed with nominated pods on them
-        self._nominees_on = nominees_on
-        self.codes: NDArray[np.int8] = np.zeros(len(rejected_by), dtype=np.int8)
-        if cycle.rejected is not None:
-            self.codes[:] = cycle.rejected.code
-        else:
-            table = _code_table(tuple([plugin.codes for plugin, _ in cycle.active_filters]))
-            self.codes[:] = table.take(rejected_by.astype(np.intp) * _BYTE + verdicts)
+        self.runs: list[FilterRun] = []
+        self.passed: Bools = np.zeros(state.cluster.n_nodes, dtype=np.bool_)
+        if cycle.rejected is None:
+            self.passed = ~(self.passed if cycle.excluded_nodes is None else cycle.excluded_nodes)
+        self._rejections: list[tuple[FilterRun, Bools]] = []  # with the nodes that no earlier run rejected
+
+    def add(self, run: FilterRun) -> None:
+        """Add the next filter's verdicts."""
+        self.runs.append(run)
+        if np.count_nonzero(run.verdicts):
+            rejected = np.logical_and(run.verdicts, self.passed)
+            self.passed = self.passed ^ rejected
+            self._rejections.append((run, rejected))
+
+    @cached_property
+    def codes(self) -> NDArray[np.int8]:
+        """The `Code` of each node."""
+        cycle = self.cycle_state
+        codes = np.full(len(self.passed), cycle.rejected.code if cycle.rejected else 0, dtype=np.int8)
+        if cycle.rejected is None and cycle.excluded_nodes is not None:
+            codes[cycle.excluded_nodes] = STATUS_OUTSIDE.code
+        for run, nodes in self._rejections:
+            codes[nodes] = np.array(run.plugin.codes)[run.verdicts[nodes]]
+        return codes
+
+    def nodes_with(self, code: Code) -> Bools:
+        """Return the nodes that were rejected with a code; bool[N]."""
+        mask = np.zeros(len(self.passed), dtype=np.bool_)
+        if self.cycle_state.rejected is not None:
+            return ~mask if self.cycle_state.rejected.code is code else mask
+        if code is STATUS_OUTSIDE.code and self.cycle_state.excluded_nodes is not None:
+            mask |= self.cycle_state.excluded_nodes
+        for run, nodes in self._rejections:
+            if code in run.plugin.codes:
+                for verdict, its_code in enumerate(run.plugin.codes):
+                    if its_code == code:
+                        mask |= nodes & (run.verdicts == verdict)
+        return mask
 
     @property
     def pre_filter(self) -> Status | None:
-        """The status with which PreFilter rejected the pod, or None."""
+        """The status with which PreFilter rejected the pod, which is then that of every node; or None."""
         return self.cycle_state.rejected
 
-    @property
+    @cached_property
     def feasible(self) -> Ints:
         """The nodes that passed, in input order."""
-        return np.flatnonzero(self.codes == Code.SUCCESS.value)
+        return self.passed.nonzero()[0]
 
-    def rejected(self, within: NDArray[np.bool_] | None = None) -> list[int]:
+    def rejected(self, within: Bools | None = None) -> list[int]:
         """Return the rejected nodes in input order, restricted to the mask `within` if it is given."""
-        rejected = self.codes != Code.SUCCESS.value
-        return np.flatnonzero(rejected if within is None else rejected & within).tolist()
+        return np.flatnonzero(_restricted(~self.passed, within)).tolist()
 
     @property
     def plugins(self) -> frozenset[str]:
         """The names of the plugins that rejected at least one node."""
         return self.plugins_in(None)
 
-    def plugins_in(self, within: NDArray[np.bool_] | None) -> frozenset[str]:
+    def plugins_in(self, within: Bools | None) -> frozenset[str]:
         """Return the names of the plugins that rejected a node in `within`; None for all nodes."""
         if self.cycle_state.rejected is not None:
             return frozenset((self.cycle_state.rejected.plugin,))
-        plugin_names = set()
-        rejected_by = self._rejected_by if within is None else self._rejected_by[within]
-        # The distinct values of `rejected_by`. They are shifted because `bincount` accepts no negative ones.
-        distinct = np.bincount(rejected_by - OUTSIDE).nonzero()[0] + OUTSIDE
-        for k in distinct.tolist():
-            if k == OUTSIDE:
-                plugin_names.add(STATUS_OUTSIDE.plugin)
-            elif k >= 0:
-                plugin, _ = self.cycle_state.active_filters[k]
-                plugin_names.add(plugin.name)
-        return frozenset(plugin_names)
+        rejections = [(run.plugin.name, nodes) for run, nodes in self._rejections]
+        if self.cycle_state.excluded_nodes is not None:
+            rejections.append((STATUS_OUTSIDE.plugin, self.cycle_state.excluded_nodes))
+        return frozenset([name for name, nodes in rejections if np.count_nonzero(_restricted(nodes, within))])
 
     def rejected_by(self, name: str) -> list[int]:
         """Return the nodes that a plugin rejected, in input order."""
         if self.cycle_state.rejected is not None:
-            return list(range(len(self._rejected_by))) if self.cycle_state.rejected.plugin == name else []
-        indices = [k for k, (plugin, _) in enumerate(self.cycle_state.active_filters) if plugin.name == name]
-        return np.flatnonzero(np.isin(self._rejected_by, indices)).tolist()
+            return list(range(len(self.passed))) if self.cycle_state.rejected.plugin == name else []
+        masks = (nodes for run, nodes in self._rejections if run.plugin.name == name)
+        return sorted(n for nodes in masks for n in nodes.nonzero()[0].tolist())
 
-    def error(self, within: NDArray[np.bool_] | None = None) -> str:
-        """Return the message of the first node on which a plugin returned an error; empty if none did.
-
-        Parameters
-        ----------
-        within : bool[N], optional
-            The nodes that count.
-        """
+    def error(self, within: Bools | None = None) -> str:
+        """Return the message of the first node in `within` on which a plugin failed; empty if none did."""
         rejection = self.cycle_state.rejected
         if rejection is not None:
             failed = rejection.code is Code.ERROR
             return f'running PreFilter plugin "{rejection.plugin}": {rejection.message}' if failed else ""
-        rejected = self.codes == Code.ERROR.value
-        if within is not None:
-            rejected &= within
-        if not rejected.any():
+        rejected = _restricted(self.nodes_with(Code.ERROR), within)
+        if not np.count_nonzero(rejected):
             return ""
-        status = self.status(int(np.argmax(rejected)))
+        status = self.status(int(rejected.argmax()))
         return f'running "{status.plugin}" filter plugin: {status.message}'
 
-    def status_counts(self, within: NDArray[np.bool_] | None = None) -> Counter[Status]:
-        """Count the rejected nodes in `within` by status, building each distinct status only once."""
-        rejected = self.codes != Code.SUCCESS.value
-        nodes = np.flatnonzero(rejected if within is None else rejected & within)
-        counts: Counter[Status] = Counter()
-        for position, size in representatives(self._status_keys(nodes)):
-            counts[self.status(int(nodes[position]))] += size
+    def reason_counts(self, within: Bools | None = None) -> Counter[str]:
+        """Count the nodes in `within` by the reasons for which Filter rejected them; a count may be 0."""
+        counts: Counter[str] = Counter()
+        if self.cycle_state.excluded_nodes is not None:
+            outside = _restricted(self.cycle_state.excluded_nodes, within)
+            counts[REASON_OUTSIDE] = int(np.count_nonzero(outside))
+        for run, nodes in self._rejections:
+            run.count_reasons(
+                self.state, self.cycle_state.pod, _restricted(nodes, within), self.status, counts
+            )
         return counts
-
-    def _status_keys(self, nodes: Ints) -> Ints:
-        """Return a key for each of some rejected nodes, such that equal keys mean equal statuses."""
-        rejected_by = self._rejected_by[nodes]
-        reason_keys = np.zeros_like(nodes)
-        filters = self.cycle_state.active_filters if self.cycle_state.rejected is None else []
-        for k, (plugin, data) in enumerate(filters):
-            if not plugin.fixed_reasons and (positions := (rejected_by == k).nonzero()[0]).size:
-                reason_keys[positions] = plugin.reason_keys(data, self.state, nodes[positions])
-
-        if self._with_nominees is not None:  # `reason_keys` ignores them, so such nodes get unique keys
-            reason_keys = np.where(self._with_nominees[nodes], ~nodes, reason_keys)
-        # The two lowest bytes hold the filter and the verdict, and the rest the reason key.
-        filter_byte = rejected_by.astype(np.int64) - OUTSIDE  # shifted so that no marker is negative
-        keys: Ints = (reason_keys * _BYTE + filter_byte) * _BYTE + self._verdicts[nodes].astype(np.int64)
-        return keys
 
     def status(self, n: int) -> Status:
         """Return node n's status, with its reasons."""
         if self.cycle_state.rejected is not None:
             return self.cycle_state.rejected
-        k = int(self._rejected_by[n])
-        if k == PASSED:
-            return SUCCESS
-        if k == OUTSIDE:
-            return STATUS_OUTSIDE
-        plugin, data = self.cycle_state.active_filters[k]
-        fork = plugin.fork(data, self.state, self.cycle_state.pod, n)  # the filter's data for this node
-        if self._nominees_on is not None and self._with_nominees is not None and self._with_nominees[n]:
-            add_nominees(plugin, fork, self._nominees_on(n))
-        return plugin.status(fork, int(self._verdicts[n]))
+        for run, nodes in self._rejections:
+            if nodes[n]:
+                return self._status_in(run, n)
+        return SUCCESS if self.passed[n] else STATUS_OUTSIDE
+
+    def _status_in(self, run: FilterRun, n: int) -> Status:
+        plugin, verdict, i = run.plugin, run.verdicts.item(n), self.cycle_state.pod
+        if run.shortages:
+            reasons = tuple([reason for reason, is_short in run.shortages if is_short[n]])
+            return Status(plugin.codes[verdict], plugin.name, reasons)
+        fork = plugin.fork(run.data, self.state, i, n)  # the filter's data for this node
+        if run.with_nominees:
+            add_nominees(plugin, fork, self.state.nominations.competitors_on(i, n))
+        return plugin.status(fork, verdict)
+
+
+def _restricted(nodes: Bools, within: Bools | None) -> Bools:
+    return nodes if within is None else nodes & within

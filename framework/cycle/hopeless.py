@@ -10,8 +10,7 @@ import numpy as np
 
 from ...models.extensions import ACTIVE
 from ..plugins import Scope
-from ..plugins.node_resources_fit import NodeResourcesFit
-from .capacity_dry_runs import fits_without_victims
+from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import inputs_of
 
 if TYPE_CHECKING:
@@ -28,23 +27,17 @@ def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "Pd
         return False
     if ACTIVE:
         return False
-    cycle = framework.pre_filter(state, i)
-    if (inputs := inputs_of(state, i, cycle, pdb_tracker)) is None:
+    if (inputs := inputs_of(framework, state, i, pdb_tracker)) is None:
         return False
     # A group that is evicted as a whole can only keep some of the lower-priority pods on their nodes.
-    nodes = fits_without_victims(inputs)
-    others = []
-    for plugin, data in cycle.active_filters:
-        if plugin.scope is Scope.NODE:
-            nodes &= plugin.passing(data, state, i)
-        elif not isinstance(plugin, NodeResourcesFit):
-            others.append((plugin, data))
+    nodes = framework.statically_passing(i) & ~any_shortage(inputs.shortages())
     if not np.count_nonzero(nodes):
         return True
-    # A pod must also pass without the nominated pods. If no victim matters to a filter, its verdict is final.
-    relevant = framework.relevant_pods(cycle) if others else None
-    if relevant is not None and len(relevant.below(cluster, cluster.pods[i].priority)):
-        return False
-    for plugin, data in others:
-        nodes &= plugin.passing(data, state, i)
+    for plugin, data in framework.pre_filter(state, i).active_filters:
+        if plugin.scope is Scope.NODE or plugin.skips_rejected_nodes or plugin is inputs.fit:
+            continue
+        # A pod must also pass without the nominated pods. A verdict to which no victim matters is final.
+        relevant = framework.relevant_pods(plugin, data, i)
+        if relevant is None or not relevant.below(cluster.pods[i].priority).size:
+            nodes &= plugin.passing(data, state, i)
     return not np.count_nonzero(nodes)

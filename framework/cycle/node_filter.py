@@ -1,4 +1,4 @@
-"""Filter nodes after pods are added and removed: many at once (`verdicts_after`), or one repeatedly.
+"""Filter one node repeatedly, as pods are added and removed.
 
 Preemption dry runs and filtering with nominated pods need this. Each plugin works on a *fork*, a copy of its
 data for this node, so the state is unchanged. Adding and removing pods corresponds to upstream's AddPod and
@@ -7,11 +7,8 @@ RemovePod hooks. Like those, it checks neither for terminating pods nor for empt
 `Nominees.n_without_requests` counts nominated pods that have no requests and only take a pod slot.
 """
 
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any
 
-import numpy as np
-
-from ..definitions.arrays import Ints
 from ..definitions.status import SUCCESS, Status
 from ..plugins.base import FilterPlugin, StaticFilter
 from ..plugins.node_resources_fit import NodeResourcesFit
@@ -23,46 +20,6 @@ if TYPE_CHECKING:
     from ..state.state import State
 
 
-_NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
-UNKNOWN: Final = -1
-"""In place of a verdict: only a dry run on the node can tell."""
-
-
-class PodChanges(NamedTuple):
-    """Pods that leave (sign -1) or arrive (sign 1), and the position of each one's node; int64[M] each."""
-
-    pods: Ints = _NONE
-    positions: Ints = _NONE
-    signs: Ints = _NONE
-
-    def plus(self, pods: Ints, positions: Ints, sign: int) -> "PodChanges":
-        """Return the changes with further ones."""
-        more = PodChanges(pods, positions, np.full(len(pods), sign))
-        return PodChanges(*map(np.concatenate, zip(self, more, strict=True))) if self.pods.size else more
-
-
-NO_CHANGES: Final = PodChanges()
-
-
-def verdicts_after(
-    plugin: FilterPlugin, data: Any, state: "State", i: int, nodes: Ints, changes: PodChanges
-) -> Ints:
-    """Return a filter's verdicts on some nodes after changes, in which only nominees arrive; int64[K].
-
-    If the filter cannot evaluate changes in bulk, the nodes that a pod leaves are `UNKNOWN`.
-    """
-    if changes.pods.size and (in_bulk := plugin.filter_after_changes(data, nodes, *changes)) is not None:
-        return in_bulk.astype(np.int64)
-    verdicts: Ints = plugin.filter_all(data, state, i)[nodes].astype(np.int64)
-    if changes.pods.size:
-        verdicts[changes.positions[changes.signs < 0]] = UNKNOWN
-        for k in set(changes.positions[verdicts[changes.positions] != UNKNOWN].tolist()):
-            fork = plugin.fork(data, state, i, int(nodes[k]))
-            add_nominees(plugin, fork, state.nominations.competitors_on(i, int(nodes[k])))
-            verdicts[k] = plugin.check(fork)
-    return verdicts
-
-
 class NodeFilter:
     """The filters of one pod on one node."""
 
@@ -72,7 +29,7 @@ class NodeFilter:
         self._forks: list[tuple[FilterPlugin, Any]] = []
         self._pod_dependent: list[tuple[FilterPlugin, Any]] = []
         for plugin, data in cycle.active_filters:
-            if isinstance(plugin, StaticFilter) and not data[n]:
+            if isinstance(plugin, StaticFilter) and not data.item(n):
                 continue  # verdict 0: the node passes, whatever its pods are
             fork = plugin.fork(data, state, cycle.pod, n)
             if plugin.depends_on_pods:

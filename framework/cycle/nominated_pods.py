@@ -1,126 +1,106 @@
-"""Filtering with nominated pods: a pod must pass both with and without them.
+"""The pods that matter to a filter, and its verdicts once some of them have arrived or left.
 
-NodeResourcesFit only gets stricter with them, so one vectorised check covers both passes. The other filters
-run again on the nodes whose nominated pods matter to them.
+A pod must pass each filter both with and without the nominated pods, and preemption tests it without the pods
+of lower priority. Few of these pods are *relevant* to a filter other than NodeResourcesFit, so it runs again
+only on their nodes.
 
 A *verdict* is a filter's result for a node: 0 passes, and any other value is a reason. N counts all nodes,
-and K a subset of the nodes or pods.
+and M some pods.
 
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go (RunFilterPluginsWithNominatedPods).
 """
 
-from typing import TYPE_CHECKING, Any, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ..definitions.arrays import Bools, Ints
+from ..definitions.arrays import Bools, Ints, distinct
 from ..plugins.base import FilterPlugin, Verdicts
-from ..plugins.node_resources_fit import NodeResourcesFit
-from .importance import importance_of
-from .node_filter import NO_CHANGES, verdicts_after
 
 if TYPE_CHECKING:
-    from ..index.cluster import Cluster
     from ..state.state import State
-    from .cycle_state import CycleState
+
+UNKNOWN: Final = 255
+"""In place of a verdict: only a dry run on the node can tell."""
+
+NO_PODS: Final[Ints] = np.zeros(0, dtype=np.int64)
+
+_FEW_CHANGES: Final = 6
+"""Up to this many pods, changing a fork of each node is faster than evaluating the changes in bulk."""
 
 
-class RelevantPods(NamedTuple):
-    """The pods that matter to a filter other than NodeResourcesFit.
+class RelevantPods:
+    """The pods that matter to one filter, from the result of its method `concerned`.
 
     Attributes
     ----------
-    listed : int64[K]
-        Distinct, and not in the `mask`.
-    mask : bool[P] or None
-        Further pods. Filters to which most pods matter share such a mask among all classes.
-    filters : frozenset of str
-        The filters to which some pods matter.
+    pods : int64[M]
+        Each pod once.
     """
 
-    listed: Ints
-    mask: Bools | None
-    filters: frozenset[str]
+    __slots__ = ("_lower", "_priorities", "concerned", "pods")
 
-    @classmethod
-    def of(cls, cycle: "CycleState", without: tuple[str, ...] = ()) -> "RelevantPods | None":
-        """Return the pods relevant to the filters not in `without`; None if none of them depends on pods."""
-        lists: list[Ints] = [np.zeros(0, dtype=np.int64)]
-        mask: Bools | None = None
-        filters = set()
-        for plugin, data in cycle.active_filters:
-            is_ignored = isinstance(plugin, NodeResourcesFit) or plugin.name in without
-            if is_ignored or (pods := plugin.concerned(data)) is None:
-                continue
-            filters.add(plugin.name)
-            if pods.dtype == np.bool_:
-                mask = cast("Bools", pods if mask is None else mask | pods)
-            else:
-                lists.append(pods.astype(np.int64, copy=False))
-        if not filters:
-            return None
-        # The arrays consist of long sorted runs, which a stable sort merges quickly.
-        merged = np.sort(np.concatenate(lists), kind="stable")
-        is_new = np.ones(len(merged), dtype=np.bool_) if mask is None else ~mask[merged]
-        is_new[1:] &= merged[1:] != merged[:-1]
-        return cls(merged[is_new], mask, frozenset(filters))
+    def __init__(self, concerned: Ints | Bools, priorities: Ints) -> None:
+        self.concerned = concerned  # holding it keeps its id valid as a cache key
+        is_mask = concerned.dtype == np.bool_
+        self.pods = concerned.nonzero()[0] if is_mask else distinct(concerned.astype(np.int64, copy=False))
+        self._priorities = priorities
+        self._lower: tuple[int | None, Ints] = None, NO_PODS
 
     @property
     def nbytes(self) -> int:
         """The most memory that it holds."""
-        return self.listed.nbytes + (0 if self.mask is None else self.mask.nbytes)
+        return self.concerned.nbytes + 2 * self.pods.nbytes
 
-    def below(self, cluster: "Cluster", priority: int) -> Ints:
-        """Return those of a lower priority."""
-        priorities = importance_of(cluster).priorities
-        lower = self.listed[priorities[self.listed] < priority]
-        if self.mask is None:
-            return lower
-        return np.concatenate((lower, np.flatnonzero(self.mask & (priorities < priority))))
-
-    def competitors(self, state: "State", i: int) -> tuple[Ints, Ints]:
-        """Return those that are pod i's competitors, and their nodes."""
-        nominations, pods = state.nominations, self.listed
-        if self.mask is not None:
-            pods = np.concatenate((pods, nominations.among(self.mask)))
-        return nominations.competitors_among(i, pods)
+    def below(self, priority: int) -> Ints:
+        """Return those of a lower priority; shared."""
+        if self._lower[0] != priority:
+            self._lower = priority, self.pods[self._priorities[self.pods] < priority]
+        return self._lower[1]
 
 
-class NominatedPods:
-    """The nominated pods whose capacity one pod must respect, in one state.
+def verdicts_after(
+    plugin: FilterPlugin,
+    data: Any,
+    state: "State",
+    i: int,
+    verdicts: Verdicts,
+    nominees: tuple[Ints, Ints] = (NO_PODS, NO_PODS),
+    leaving: Ints = NO_PODS,
+) -> Verdicts:
+    """Return a copy of a filter's verdicts, in which those of the nodes with changes are replaced.
+
+    If many pods leave and the filter cannot evaluate changes in bulk, their nodes are `UNKNOWN`.
 
     Parameters
     ----------
-    state : State
-    i : int
-        The pod that is filtered.
-    relevant : RelevantPods or None
-        The pods that matter to a filter other than NodeResourcesFit; None for none.
-
-    Attributes
-    ----------
-    filters : frozenset of str
-        The filters other than NodeResourcesFit whose verdicts the nominated pods may change.
+    verdicts : uint8[N]
+    nominees : (int64[M], int64[M])
+        The pods that arrive, and their nodes.
+    leaving : int64[M]
+        The running pods that leave.
     """
-
-    def __init__(self, state: "State", i: int, relevant: RelevantPods | None) -> None:
-        self._state, self._i = state, i
-        self.usage = state.nominations.competing_usage(i)
-        self.filters: frozenset[str] = frozenset()
-        if relevant is not None:
-            pods, nodes = relevant.competitors(state, i)
-            if pods.size:
-                self.filters = relevant.filters
-                self._nodes: Ints = np.bincount(nodes).nonzero()[0]
-                self._changes = NO_CHANGES.plus(pods, self._nodes.searchsorted(nodes), 1)
-
-    def verdicts(self, plugin: FilterPlugin, data: Any) -> Verdicts | None:
-        """Return a filter's verdicts with the nominated pods (uint8[N]); None if they make no difference."""
-        state, i = self._state, self._i
-        if isinstance(plugin, NodeResourcesFit):
-            return plugin.filter_with_nominees(data, state, slice(None), self.usage)
-        if plugin.name not in self.filters:
-            return None
-        verdicts = plugin.filter_all(data, state, i).copy()
-        verdicts[self._nodes] = verdicts_after(plugin, data, state, i, self._nodes, self._changes)
-        return verdicts
+    pods, hosts = nominees
+    signs = np.full(len(leaving) + len(pods), 1)
+    if leaving.size:
+        signs[: len(leaving)] = -1
+        pods, hosts = np.concatenate((leaving, pods)), np.concatenate((state.node_of[leaving], hosts))
+    verdicts = verdicts.copy()
+    if len(pods) > _FEW_CHANGES:
+        n_changes = np.bincount(hosts)
+        nodes = n_changes.nonzero()[0]
+        positions = n_changes.astype(np.bool_).cumsum()[hosts] - 1
+        if (in_bulk := plugin.filter_after_changes(data, nodes, pods, positions, signs)) is not None:
+            verdicts[nodes] = in_bulk
+            return verdicts
+        verdicts[hosts[: len(leaving)]] = UNKNOWN
+        is_known = verdicts[hosts] != UNKNOWN
+        pods, hosts, signs = pods[is_known], hosts[is_known], signs[is_known]
+    forks: dict[int, Any] = {}
+    for j, n, sign in zip(pods.tolist(), hosts.tolist(), signs.tolist(), strict=True):
+        if n not in forks:
+            forks[n] = plugin.fork(data, state, i, n)
+        (plugin.add if sign > 0 else plugin.remove)(forks[n], j)
+    for n, fork in forks.items():
+        verdicts[n] = plugin.check(fork)
+    return verdicts

@@ -26,13 +26,14 @@ import numpy as np
 
 from ...models.errors import InternalError
 from ..definitions import names
-from ..definitions.arrays import Bools, Ints, representatives
+from ..definitions.arrays import Bools, Ints
 from ..definitions.message import fit_error
 from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
-from .candidate_cost import Candidate, CandidateCost, cost_of
-from .dry_runs import DryRuns, screen
-from .failure_groups import failure_keys
+from .candidate_cost import Candidate, cost_of
+from .capacity_dry_runs import CapacityDryRuns
+from .dry_runs import NO_VICTIMS, Screening, screen
+from .failure_groups import failure_reasons
 from .filter_result import FilterResult
 from .group_victims import lower_units_on, nodes_with_atomic_groups
 from .node_filter import NodeFilter
@@ -47,9 +48,6 @@ if TYPE_CHECKING:
 
 NOT_HELPFUL: Final = Status(
     Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, ("Preemption is not helpful for scheduling",)
-)
-NO_VICTIMS: Final = Status(
-    Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, ("No preemption victims found for incoming pod",)
 )
 GUARDED: Final = "node(s) had pods guarded by allowDisruptionByPriorityGreaterThanOrEqual: {guard}"
 """The reason if the victims' PDBs may not be violated (KEP-4664); `guard` is the lowest priority that may."""
@@ -74,21 +72,18 @@ class Preemption:
         Why eviction limits (`models.eviction_limits`) prevent the preemption.
     failed : dict
         The statuses computed so far for nodes that were tried and failed.
-    failed_in_bulk : bool[N]
-        Failed nodes whose status is not yet computed. Preemption cannot help on the remaining nodes.
-    retry : callable
-        Computes the status of such a node; valid until the state changes.
-    keys : callable
-        Maps such nodes to keys, so that nodes with equal keys have equal statuses.
+    tried : bool[N] or None
+        The nodes that count as failed if there is no candidate. Preemption cannot help on the others.
+    count_reasons : callable
+        Counts the reasons of some of these nodes; valid until the state changes.
     """
 
     best: Candidate | None = None
     ineligible: str = ""
     limited: str = ""
     failed: dict[int, Status] = field(default_factory=dict)
-    failed_in_bulk: Bools | None = None
-    retry: Callable[[int], Candidate | Status] | None = None
-    keys: Callable[[Ints], Ints] | None = None
+    tried: Bools | None = None
+    count_reasons: Callable[[Bools], Counter[str]] | None = None
 
     def message(self, n_nodes: int) -> str:
         """Return why preemption cannot help this pod; empty if it can.
@@ -101,24 +96,25 @@ class Preemption:
             return f"preemption: {self.ineligible}"
         if self.limited:
             return f"preemption: {self.limited}"
-        statuses = Counter(self.failed.values())
-        if (
-            self.retry is not None
-            and self.keys is not None
-            and self.failed_in_bulk is not None
-            and self.failed_in_bulk.any()
-        ):
-            nodes = self.failed_in_bulk.nonzero()[0]
-            for position, size in representatives(self.keys(nodes)):
-                status = self.retry(int(nodes[position]))
-                assert isinstance(status, Status)  # dry runs on many nodes at once agree with those on one
-                statuses[status] += size
-        statuses[NOT_HELPFUL] += n_nodes - statuses.total()
-        return f"preemption: {fit_error(n_nodes, +statuses)}"  # unary plus drops counts of 0
+        counts: Counter[str] = Counter()
+        counts[NOT_HELPFUL.message] = n_nodes
+        if self.tried is not None and self.count_reasons is not None:
+            counts[NOT_HELPFUL.message] -= int(np.count_nonzero(self.tried))
+            unexplained = self.tried.copy()
+            for n, status in self.failed.items():
+                unexplained[n] = False
+                counts.update(status.reasons)
+            counts.update(self.count_reasons(unexplained))
+        return f"preemption: {fit_error(n_nodes, counts)}"
 
 
 def preempt(
-    framework: "Framework", state: "State", i: int, result: FilterResult, pdb_tracker: PdbTracker
+    framework: "Framework",
+    state: "State",
+    i: int,
+    result: FilterResult,
+    pdb_tracker: PdbTracker,
+    skipped: Collection[int] = (),
 ) -> Preemption:
     """Find the node on which preemption for pod i has the lowest cost.
 
@@ -134,143 +130,136 @@ def preempt(
         The preemptor's filter results in this state.
     pdb_tracker : PdbTracker
         The current state of the PDBs; not changed.
+    skipped : collection of int
+        Nodes on which preemption is known not to help.
     """
     cluster = framework.cluster
-    ineligible = _ineligible(cluster, state, i, result)
+    ineligible = _ineligible(cluster, state, i, result, skipped)
     if ineligible:
         return Preemption(ineligible=ineligible)
     if cluster.snapshot.limits.evictions == 0:
         return Preemption(limited=NO_EVICTIONS)
-    retry = partial(dry_run, framework, state, i, result=result, pdb_tracker=pdb_tracker)
-    failed_in_bulk: Bools = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    outcome = Preemption(
-        failed_in_bulk=failed_in_bulk,
-        retry=retry,
-        keys=partial(failure_keys, framework, state, i, result, pdb_tracker),
-    )
-    args = cast("DefaultPreemptionArgs", framework.profile.args(names.DEFAULT_PREEMPTION))
-    potential = np.flatnonzero(result.codes == Code.UNSCHEDULABLE.value)
+    potential = result.nodes_with(Code.UNSCHEDULABLE)
+    if skipped:
+        potential[list(skipped)] = False
+    outcome = Preemption(tried=potential)
     if (
         cluster.pods[i].priority <= cluster.lowest_priority
         and nodes_with_atomic_groups(cluster, state) is None
     ):
-        # No node has a victim, so all fail with the same status and get the same key.
-        failed_in_bulk[potential] = True
-        outcome.keys = np.zeros_like
+        outcome.count_reasons = lambda nodes: Counter({NO_VICTIMS.message: int(np.count_nonzero(nodes))})
         return outcome
+    dry_run_on = partial(dry_run, framework, state, i, result=result, pdb_tracker=pdb_tracker)
+    status_on = partial(_failure, dry_run_on)
+    outcome.count_reasons = partial(failure_reasons, framework, state, i, result, pdb_tracker, status_on)
     screening = screen(framework, state, i, result, pdb_tracker, potential)
-    failed_in_bulk[potential[screening.hopeless]] = True
-    promising = np.flatnonzero(~screening.hopeless)
+    promising = screening.promising.nonzero()[0]
+    if not promising.size:
+        return outcome
+    args = cast("DefaultPreemptionArgs", framework.profile.args(names.DEFAULT_PREEMPTION))
     min_candidates = max(
-        len(potential) * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
+        int(np.count_nonzero(potential)) * args.min_candidate_nodes_percentage // 100,
+        args.min_candidate_nodes_absolute,
     )
     if not min_candidates:
         # Upstream still tries every node, but keeps no candidate. Such nodes count as not helpful.
-        dry_runs = {n: retry(n) for n in potential[promising].tolist()}
-        outcome.failed = {n: status for n, status in dry_runs.items() if isinstance(status, Status)}
+        potential[[n for n in promising.tolist() if isinstance(dry_run_on(n), Candidate)]] = False
         return outcome
 
-    search = _CandidateSearch(cluster, retry, min_candidates, outcome.failed, failed_in_bulk)
-    # Some nodes fail, so a margin of one eighth usually lets the first batch suffice.
-    batch_size = min_candidates + min_candidates // 8
+    search = _CandidateSearch(cluster, screening, dry_run_on, min_candidates, outcome.failed)
+    # Some nodes fail, so a small margin usually lets the first batch suffice.
+    batch_size = min_candidates + min_candidates // 16
     for start in range(0, len(promising), batch_size):
-        positions = promising[start : start + batch_size]
-        nodes = potential[positions]
-        batch = DryRuns(framework, nodes, screening.subset(positions))
-        search.add_batch(nodes, batch)
-        if search.is_finished:
+        if search.try_nodes(promising[start : start + batch_size]):
             break
-
-    chosen = search.best_candidate()
-    if chosen is not None:
-        if pdb_tracker.within_limits(chosen.victims):
-            outcome.best = chosen
+    if search.best is not None:
+        if pdb_tracker.within_limits(search.best.victims):
+            outcome.best = search.best
         else:
             outcome.limited = EVICTION_LIMIT_MESSAGE
     return outcome
 
 
+def _failure(dry_run_on: Callable[[int], Candidate | Status], n: int) -> Status:
+    status = dry_run_on(n)
+    assert isinstance(status, Status)  # dry runs on many nodes at once agree with those on one
+    return status
+
+
 class _CandidateSearch:
-    """Keeps the cheapest candidate among the nodes that kube-scheduler would try.
+    """Keeps the cheapest candidate among the nodes that kube-scheduler would try, in `best`.
 
     It tries the nodes in order until it has `min_candidates` candidates, of which one violates no PDB.
-    Failed nodes are recorded in `failed` and `failed_in_bulk`, the fields of a `Preemption`.
+    The statuses of individual dry runs are recorded in `failed`.
     """
 
     def __init__(
         self,
         cluster: "Cluster",
+        screening: Screening,
         dry_run_on: Callable[[int], Candidate | Status],
         min_candidates: int,
         failed: dict[int, Status],
-        failed_in_bulk: Bools,
     ) -> None:
-        self.is_finished = False
+        self.best: Candidate | None = None
         self._cluster = cluster
+        self._screening = screening
         self._dry_run_on = dry_run_on
-        self._min_candidates = min_candidates
+        self._n_missing = min_candidates
+        self._had_compliant = False  # in an earlier batch
         self._failed = failed
-        self._failed_in_bulk = failed_in_bulk
-        self._n_candidates = 0
-        self._has_candidate_without_violations = False
-        self._best_cost: CandidateCost | None = None
-        # A batch computes only costs, so its best candidate is just a node index until the end.
-        self._best: Candidate | int | None = None
 
-    def add_batch(self, nodes: Ints, batch: DryRuns) -> None:
-        """Try the next nodes. Those that the batch could not decide get an individual dry run."""
-        helps = batch.helps.copy()
-        violations = batch.violations.copy()
-        for position in np.flatnonzero(~batch.decided_in_batch).tolist():
-            if self._nodes_until_finished(helps[:position], violations[:position]) is not None:
+    def try_nodes(self, nodes: Ints) -> bool:
+        """Try the next promising nodes, the plain ones in a batch; return whether the search has ended."""
+        is_undecided = self._screening.special[nodes]
+        batch = None
+        if self._screening.inputs is None or np.count_nonzero(is_undecided) == len(nodes):
+            helps, is_compliant = np.zeros((2, len(nodes)), dtype=np.bool_)
+        else:
+            batch = CapacityDryRuns(self._screening.inputs, nodes)
+            # Fitting without a victim contradicts Filter, which `dry_run` reports.
+            is_undecided |= batch.fits ^ batch.helps
+            helps, is_compliant = batch.helps & ~is_undecided, batch.is_compliant & ~is_undecided
+        in_batch = helps.nonzero()[0]
+        for position in is_undecided.nonzero()[0].tolist():
+            if self._nodes_until_finished(helps[:position], is_compliant[:position]) is not None:
                 break
-            n = int(nodes[position])
-            candidate = self._dry_run_on(n)
-            if isinstance(candidate, Status):
+            n = nodes.item(position)
+            if isinstance(candidate := self._dry_run_on(n), Status):
                 self._failed[n] = candidate
-                continue
-            helps[position] = True
-            violations[position] = candidate.violations
-            self._keep_if_cheaper(cost_of(self._cluster, candidate), candidate)
+            else:
+                helps[position], is_compliant[position] = True, not candidate.violations
+                self._keep_if_cheaper(candidate)
 
-        end = self._nodes_until_finished(helps, violations)
-        bulk_candidates = np.flatnonzero(batch.helps[:end])
-        if bulk_candidates.size:
-            cost, position = batch.cheapest(bulk_candidates)
-            self._keep_if_cheaper(cost, int(nodes[position]))
+        end = self._nodes_until_finished(helps, is_compliant)
         if end is not None:
-            self.is_finished = True
-            return
-        self._failed_in_bulk[nodes[batch.decided_in_batch & ~batch.helps]] = True
-        self._n_candidates += int(helps.sum())
-        self._has_candidate_without_violations |= bool((violations[helps] == 0).any())
+            in_batch = in_batch[: in_batch.searchsorted(end)]
+        if batch is not None and in_batch.size:
+            self._keep_if_cheaper(batch.cheapest(in_batch))
+        self._n_missing -= int(np.count_nonzero(helps))
+        self._had_compliant |= bool(np.count_nonzero(is_compliant))
+        return end is not None
 
-    def best_candidate(self) -> Candidate | None:
-        """Return the cheapest candidate with its victims, or None if there is none."""
-        if not isinstance(self._best, int):
-            return self._best
-        candidate = self._dry_run_on(self._best)
-        assert isinstance(candidate, Candidate)  # dry runs on many nodes at once agree with those on one
-        return candidate
+    def _keep_if_cheaper(self, candidate: Candidate) -> None:
+        if self.best is None or cost_of(self._cluster, candidate) < cost_of(self._cluster, self.best):
+            self.best = candidate
 
-    def _keep_if_cheaper(self, cost: CandidateCost, candidate: Candidate | int) -> None:
-        if self._best_cost is None or cost < self._best_cost:
-            self._best_cost = cost
-            self._best = candidate
-
-    def _nodes_until_finished(self, helps: Bools, violations: Ints) -> int | None:
+    def _nodes_until_finished(self, helps: Bools, is_compliant: Bools) -> int | None:
         """Return after how many of the next nodes the search ends; None if it needs more than these.
 
-        `helps` marks the candidates among them, and `violations` counts the victims that violate a PDB.
+        `helps` marks the candidates among them, and `is_compliant` those that violate no PDB.
         """
-        if self._n_candidates + len(helps) < self._min_candidates:
+        if np.count_nonzero(helps) < self._n_missing:
             return None
-        done = self._has_candidate_without_violations | np.logical_or.accumulate(helps & (violations == 0))
-        done &= self._n_candidates + np.cumsum(helps) >= self._min_candidates
-        return int(done.argmax()) + 1 if done.any() else None
+        end = helps.nonzero()[0].item(self._n_missing - 1) + 1 if self._n_missing > 0 else 0
+        if self._had_compliant:
+            return end
+        return max(end, int(is_compliant.argmax()) + 1) if np.count_nonzero(is_compliant) else None
 
 
-def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult) -> str:
+def _ineligible(
+    cluster: "Cluster", state: "State", i: int, result: FilterResult, skipped: Collection[int]
+) -> str:
     """Return why pod i may not preempt; empty if it may."""
     info = cluster.pods[i]
     if not info.preempts:
@@ -278,7 +267,7 @@ def _ineligible(cluster: "Cluster", state: "State", i: int, result: FilterResult
     if not preempts_by_priority(cluster, i):
         return QUEUEING_SYSTEM_MESSAGE
     node = state.nominated.get(i)
-    if node is None or result.codes[node] == Code.UNRESOLVABLE:
+    if node is None or node in skipped or result.status(node).code == Code.UNRESOLVABLE:
         return ""
     pods = cluster.pods
     # Wait for victims that are still leaving: those of this round, and those preempted in the input.

@@ -1,95 +1,50 @@
-"""Find the nodes on which preemption cannot help, for many nodes at once.
+"""Filter many nodes at once as if all pods of lower priority had left, as a preemption dry run first does.
 
-Such a node rejects the preemptor, with or without nominated pods, even after all lower-priority pods are
-removed. Its preemption dry run can be skipped. This module covers every filter except NodeResourcesFit;
-`dry_runs.screen` checks resources before it calls here.
+A node that still rejects the preemptor needs no dry run. This module covers every filter except
+NodeResourcesFit, for which `DryRunInputs.shortages` gives the result.
 
-A *relevant* pod is one that matters to a filter other than NodeResourcesFit, and a *nominee* is a pod that is
-nominated to a node. In array shapes, K counts the nodes of a call and M the pods that leave them.
+A pod is *relevant* to a filter if it can change a verdict. N counts the nodes, and M some pods.
 """
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..plugins.node_resources_fit import NodeResourcesFit
-from .node_filter import NO_CHANGES, UNKNOWN, verdicts_after
+from ..plugins.base import Verdicts
+from .nominated_pods import NO_PODS, verdicts_after
 
 if TYPE_CHECKING:
     from ..state.state import State
-    from .filter_result import FilterResult
-    from .nominated_pods import RelevantPods
-
-_NONE: Final[Ints] = np.zeros(0, dtype=np.int64)
+    from .filter_result import FilterRun
+    from .runtime import Framework
 
 
-def rejected_after_removal(
-    result: "FilterResult",
-    state: "State",
-    i: int,
-    nodes: Ints,
-    relevant: "RelevantPods | None",
-    leaving: Ints,
-    positions: Ints,
-    ignored_filters: tuple[str, ...] = (),
-) -> tuple[Bools, bool]:
-    """Return the nodes on which a filter other than NodeResourcesFit rejects pod i after some pods leave.
-
-    Parameters
-    ----------
-    result : FilterResult
-        The verdicts of pod i in this state.
-    state : State
-    i : int
-        The preemptor.
-    nodes : int64[K]
-        Ascending.
-    relevant : RelevantPods or None
-        The pods that matter to other filters than NodeResourcesFit.
-    leaving, positions : int64[M]
-        The pods that leave, and the position of each pod's node in `nodes`.
-    ignored_filters : tuple of str
-        Further filters to ignore; `relevant` must ignore them too.
+def verdicts_without_victims(
+    framework: "Framework", state: "State", i: int, run: "FilterRun", nodes: Bools
+) -> tuple[Verdicts, Ints]:
+    """Repeat a filter's run for pod i without the pods of lower priority.
 
     Returns
     -------
-    failed : bool[K]
-    exact : bool
-        Whether the nodes that are not in `failed` are certain to pass. If false, this is certain only for
-        the nodes from which no pod leaves.
+    verdicts : uint8[N]
+        Valid on the `nodes` (bool[N]); some may be `UNKNOWN`.
+    leaving : int64[M]
+        The relevant pods that leave these nodes.
     """
-    # The preemptor must pass both without and with the nominated pods.
-    passes = [NO_CHANGES.plus(leaving, positions, -1)]
-    nominees, nominee_positions = relevant_nominees(state, i, nodes, relevant)
-    if nominees.size:
-        passes.append(passes[0].plus(nominees, nominee_positions, 1))
-    failed = np.zeros(len(nodes), dtype=np.bool_)
-    exact = True
-    for plugin, data in result.cycle_state.active_filters:
-        if isinstance(plugin, NodeResourcesFit) or plugin.name in ignored_filters:
-            continue
-        if relevant is None or plugin.name not in relevant.filters or not passes[-1].pods.size:
-            failed |= ~plugin.passing(data, state, i)[nodes]
-            continue
-        for changes in passes:
-            verdicts = verdicts_after(plugin, data, state, i, nodes, changes)
-            failed |= verdicts > 0
-            exact = exact and UNKNOWN not in verdicts
-    return failed, exact
-
-
-def relevant_nominees(
-    state: "State", i: int, nodes: Ints, relevant: "RelevantPods | None"
-) -> tuple[Ints, Ints]:
-    """List the relevant nominated pods that pod i must allow for, with their nodes' positions."""
-    if relevant is None or not state.nominated:
-        return _NONE, _NONE
-    return pods_with_node_positions(*relevant.competitors(state, i), nodes)
-
-
-def pods_with_node_positions(pods: Ints, pod_nodes: Ints, nodes: Ints) -> tuple[Ints, Ints]:
-    """Return the `pods` whose node is in `nodes` (ascending), and each such node's position in `nodes`."""
-    positions = nodes.searchsorted(pod_nodes)
-    is_included = nodes.take(positions, mode="clip") == pod_nodes
-    return pods[is_included], positions[is_included]
+    plugin, data, verdicts = run.plugin, run.data, run.verdicts
+    if plugin.skips_rejected_nodes:  # it has not run on these nodes; see `has_verdicts_in_bulk`
+        return plugin.filter_passed(data, state, i, nodes), NO_PODS
+    relevant = framework.relevant_pods(plugin, data, i)
+    if relevant is None or not (lower := relevant.below(state.cluster.pods[i].priority)).size:
+        return verdicts, NO_PODS
+    hosts = state.node_of[lower]
+    leaving = lower[(nodes.take(hosts) & (hosts >= 0)).nonzero()[0]]
+    if not leaving.size:
+        return verdicts, NO_PODS
+    nominees, targets = NO_PODS, NO_PODS
+    if run.with_nominees:
+        nominees, targets = state.nominations.competitors_among(i, relevant.pods)
+        is_affected = np.isin(targets, state.node_of[leaving], kind="table")
+        nominees, targets = nominees[is_affected], targets[is_affected]
+    return verdicts_after(plugin, data, state, i, verdicts, (nominees, targets), leaving), leaving

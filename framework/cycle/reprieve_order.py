@@ -34,6 +34,11 @@ def _has_queue_classes(cluster: "Cluster") -> bool:
     return any(info.pod.spec.queueing for info in cluster.pods)
 
 
+def depends_on_terminating(cluster: "Cluster") -> bool:
+    """Whether marking a pod as terminating can change the results of `protected` and `violating`."""
+    return _has_guards(cluster) or never_evict_mask(cluster) is not None
+
+
 def _guarded(cluster: "Cluster", state: "State", lower: Sequence[int], priority: int) -> list[int]:
     """Return the pods whose budgets a preemptor of this priority may not break (KEP-4664)."""
     if not _has_guards(cluster):

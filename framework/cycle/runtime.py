@@ -13,7 +13,7 @@ Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
 from collections.abc import Hashable, Mapping
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
@@ -27,32 +27,26 @@ from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, Stati
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
 from ..plugins.lost_state import LostScore, without_pre_filter
 from ..plugins.node_affinity import NodeAffinity
+from ..plugins.node_resources_fit import NodeResourcesFit, any_shortage
 from ..plugins.queue_quota import QueueQuota
+from ..state.nominations import pod_priorities
 from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
 from .class_view import ClassView, ClassViews
-from .cycle_state import OUTSIDE, PASSED, CachedPreFilter, CycleState
-from .filter_result import STATUS_OUTSIDE, FilterResult
+from .cycle_state import CachedPreFilter, CycleState
+from .filter_result import STATUS_OUTSIDE, FilterResult, FilterRun
 from .node_filter import NodeFilter
-from .nominated_pods import NominatedPods, RelevantPods
+from .node_rules import READ_ONLY_NODE_RULES, node_rules_key
+from .nominated_pods import RelevantPods, verdicts_after
 from .static_masks import StaticMasks
 
 if TYPE_CHECKING:
     from ..dra.allocation import Allocation
     from ..index.cluster import Cluster
     from ..state.state import State
-    from .capacity_dry_runs import CapacityDryRuns
 
 _MAX_RELEVANT_BYTES: Final = 2**24
 """The memory that `Framework.relevant_pods` caches over all classes before it is cleared."""
-
-
-class _LatestPreFilter(NamedTuple):
-    """The latest result of `Framework.pre_filter`, and the state and pod class for which it holds."""
-
-    state_version: int
-    pod_class: int
-    result: CycleState
 
 
 class Framework:
@@ -62,8 +56,8 @@ class Framework:
     ----------
     cluster : Cluster
     profile : Profile
-    capacity_dry_runs : dict
-        The cache of `shared_runs`.
+    resources_filter : NodeResourcesFit or None
+        None if the profile does not filter with it.
     last_failed : bool
         Whether the latest cycle found no node, so that the next one will probably need all verdicts too.
     """
@@ -113,13 +107,16 @@ class Framework:
         self._static_masks = StaticMasks(
             cluster, self._binding, self._pre_filter_order, self._filters, self._pre_filters
         )
+        self._sharing = [p for p in self._pre_filter_order if p.name in READ_ONLY_NODE_RULES]
+        self._not_sharing = [p for p in self._pre_filter_order if p not in self._sharing]
+        self._pre_filters_by_node_rules: dict[int, CachedPreFilter] = {}
         self._cached_pre_filters: dict[int, CachedPreFilter] = {}
-        self._last: _LatestPreFilter | None = None
+        self._last: tuple[tuple[int, int], CycleState] | None = None  # by state version and class
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self.last_failed = False
-        self.capacity_dry_runs: dict[Hashable, CapacityDryRuns] = {}
+        self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
 
     def pre_filter(self, state: "State", i: int) -> CycleState:
         """Run PreFilter for pod i.
@@ -127,16 +124,18 @@ class Framework:
         It stops at a plugin that returns UnschedulableAndUnresolvable or an error. After Unschedulable, the
         remaining plugins still run. Pods of one class in one state share the result.
         """
-        cls = self.cluster.pods[i].cls
-        last = self._last
-        if last is not None and last.state_version == state.version and last.pod_class == cls:
-            return last.result
+        info = self.cluster.pods[i]
+        key = state.version, info.cls
+        if self._last is not None and self._last[0] == key:
+            return self._last[1]
+        if (constant := self._cached_pre_filters.get(info.cls_ignoring_claims)) is None:
+            constant = self._cached_pre_filters[info.cls_ignoring_claims] = self._constant_pre_filters(
+                state, i
+            )
         cycle = CycleState(i)
-        claimless_class = self.cluster.pods[i].cls_ignoring_claims
-        if claimless_class not in self._cached_pre_filters:
-            self._cached_pre_filters[claimless_class] = self._constant_pre_filters(state, i)
-        constant_data, stateful, cycle.excluded_nodes = self._cached_pre_filters[claimless_class]
-        data_by_plugin = constant_data.copy()
+        data_by_plugin, stateful, cycle.excluded_nodes = constant
+        if stateful:
+            data_by_plugin = data_by_plugin.copy()
         for plugin in stateful:
             data = plugin.pre_filter(state, i)
             if isinstance(data, Status):
@@ -147,7 +146,7 @@ class Framework:
                 data_by_plugin[plugin] = data
         cycle.active_filters = [(p, data_by_plugin[p]) for p in self._filters if p in data_by_plugin]
         cycle.filters_sequentially = not self._sequential_filters.isdisjoint(data_by_plugin)
-        self._last = _LatestPreFilter(state.version, cls, cycle)
+        self._last = key, cycle
         return cycle
 
     def _constant_pre_filters(self, state: "State", i: int) -> CachedPreFilter:
@@ -157,12 +156,27 @@ class Framework:
         ResourceClaims always depends on the state, so pods that differ only in their claims
         (`PodInfo.cls_ignoring_claims`) share an entry.
         """
-        results = {p: p.pre_filter(state, i) for p in self._pre_filter_order if p.is_state_independent(i)}
-        if any(isinstance(data, Status) for data in results.values()):
-            return CachedPreFilter({}, self._pre_filter_order)
-        data_by_plugin = {plugin: data for plugin, data in results.items() if data is not None}
-        stateful = [plugin for plugin in self._pre_filter_order if plugin not in results]
-        return CachedPreFilter(data_by_plugin, stateful, self._excluded_nodes(i, data_by_plugin))
+        key = node_rules_key(self.cluster, i)
+        if (shared := self._pre_filters_by_node_rules.get(key)) is None:
+            shared = self._with_pre_filters(
+                CachedPreFilter({}, self._pre_filter_order), state, i, self._sharing
+            )
+            shared = shared._replace(excluded_nodes=self._excluded_nodes(i, shared.constant_data))
+            self._pre_filters_by_node_rules[key] = shared
+        return self._with_pre_filters(shared, state, i, self._not_sharing)
+
+    @staticmethod
+    def _with_pre_filters(
+        earlier: CachedPreFilter, state: "State", i: int, plugins: list[FilterPlugin]
+    ) -> CachedPreFilter:
+        """Add the results of those of some further plugins that are constant for pod i."""
+        data_by_plugin, stateful = earlier.constant_data.copy(), earlier.stateful.copy()
+        for plugin in plugins:
+            if plugin.is_state_independent(i) and not isinstance(data := plugin.pre_filter(state, i), Status):
+                stateful.remove(plugin)
+                if data is not None:
+                    data_by_plugin[plugin] = data
+        return CachedPreFilter(data_by_plugin, stateful, earlier.excluded_nodes)
 
     def _excluded_nodes(self, i: int, data_by_plugin: Mapping[FilterPlugin, Any]) -> Bools | None:
         """Return the nodes that are not filtered because pod i's node affinity lists others by name."""
@@ -188,40 +202,38 @@ class Framework:
             The nodes whose verdicts matter; per-node filters skip the others.
         """
         cycle = self.pre_filter(state, i)
-        n_nodes = self.cluster.n_nodes
-        rejected_by = np.full(n_nodes, PASSED, dtype=np.int8)
-        verdicts = np.zeros(n_nodes, dtype=np.uint8)
+        result = FilterResult(cycle, state)
         if cycle.rejected is not None:
-            return FilterResult(cycle, state, rejected_by, verdicts)
-        if cycle.excluded_nodes is not None:
-            rejected_by[cycle.excluded_nodes] = OUTSIDE
-        passed = rejected_by == PASSED
+            return result
+        nominated = nominated and bool(state.nominated)
+        without_nominees = []
+        for plugin, data in cycle.active_filters:
+            if isinstance(plugin, NodeResourcesFit):  # nominated pods only make it stricter, so it runs once
+                shortages = plugin.shortages(data, plugin.free_capacity(state, i if nominated else None))
+                result.add(FilterRun(plugin, data, plugin.verdicts_of(data, shortages), nominated, shortages))
+                continue
+            if plugin.skips_rejected_nodes:
+                nodes = result.passed if within is None else result.passed & within
+                run = FilterRun(plugin, data, plugin.filter_passed(data, state, i, nodes))
+            else:
+                run = FilterRun(plugin, data, plugin.filter_all(data, state, i))
+            if nominated and (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
+                without_nominees.append(run)
+                verdicts = verdicts_after(plugin, data, state, i, run.verdicts, nominees)
+                run = FilterRun(plugin, data, verdicts, with_nominees=True)
+            result.add(run)
+        for run in without_nominees:
+            result.add(run)
+        return result
 
-        def run(k: int, nominees: NominatedPods | None) -> None:
-            plugin, data = cycle.active_filters[k]
-            results = None if nominees is None else nominees.verdicts(plugin, data)
-            if results is None:
-                results = plugin.filter_passed(data, state, i, passed if within is None else passed & within)
-            if np.count_nonzero(results):
-                # Arithmetic on whole arrays of bytes is many times faster than indexing most of their nodes.
-                rejected = (results != 0) & passed
-                np.add(rejected_by, rejected.view(np.int8) * np.int8(k - PASSED), out=rejected_by)
-                np.add(verdicts, results * rejected, out=verdicts, casting="unsafe")
-                np.logical_xor(passed, rejected, out=passed)
-
-        nominees = (
-            NominatedPods(state, i, self.relevant_pods(cycle)) if nominated and state.nominated else None
-        )
-        for k in range(len(cycle.active_filters)):
-            run(k, nominees)
-        if nominees is None:
-            return FilterResult(cycle, state, rejected_by, verdicts)
-        with_nominees = (nominees.usage.count > 0) & ~passed
-        for k, (plugin, _) in enumerate(cycle.active_filters):
-            if plugin.name in nominees.filters and passed.any():
-                run(k, None)
-        nominees_on = state.nominations.frozen_competitors(i)
-        return FilterResult(cycle, state, rejected_by, verdicts, with_nominees, nominees_on)
+    def _relevant_nominees(
+        self, plugin: FilterPlugin, data: Any, state: "State", i: int
+    ) -> tuple[Ints, Ints] | None:
+        """Return pod i's competitors that matter to a filter, and their nodes; None if there are none."""
+        if plugin.scope is Scope.NODE or (relevant := self.relevant_pods(plugin, data, i)) is None:
+            return None
+        pods, nodes = state.nominations.competitors_among(i, relevant.pods)
+        return (pods, nodes) if pods.size else None
 
     def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:
         """Return whether pod i may be bound to node n now: Filter without nominations, Reserve, PreBind.
@@ -236,7 +248,7 @@ class Framework:
             return STATUS_OUTSIDE
         for plugin, data in cycle.active_filters:
             # The data of a static filter is its verdict for each node, so a pass needs no fork.
-            if (isinstance(plugin, StaticFilter) and data[n] == 0) or plugin.name in skip:
+            if (isinstance(plugin, StaticFilter) and not data.item(n)) or plugin.name in skip:
                 continue
             fork = plugin.fork(data, state, i, n)
             verdict = plugin.check_exactly(fork)
@@ -277,21 +289,21 @@ class Framework:
                 return plugin.post_filter(data, state, i, result.rejected_by(plugin.name))
         return NOTHING_FREED
 
-    def relevant_pods(self, cycle: CycleState, without: tuple[str, ...] = ()) -> RelevantPods | None:
+    def relevant_pods(self, plugin: FilterPlugin, data: Any, i: int) -> RelevantPods | None:
         """Return which pods matter to a filter other than NodeResourcesFit; shared, None for none.
 
-        It is the same for every pod of a class in every state, as long as the same filters run. The filters
-        named in `without` are ignored.
+        They are the same for every pod of a class in every state.
         """
-        key = (
-            self.cluster.pods[cycle.pod].cls,
-            *(p.name for p, _ in cycle.active_filters if p.name not in without),
-        )
+        key = self.cluster.pods[i].cls, plugin
         if key not in self._relevant:
             if self._relevant_size > _MAX_RELEVANT_BYTES:
                 self.forget_pods()
-            relevant = self._relevant[key] = RelevantPods.of(cycle, without)
-            self._relevant_size += 0 if relevant is None else relevant.nbytes
+            if (concerned := plugin.concerned(data)) is not None and id(concerned) not in self._relevant:
+                # Filters to which most pods matter share one mask among all classes.
+                relevant = RelevantPods(concerned, pod_priorities(self.cluster))
+                self._relevant[id(concerned)] = relevant
+                self._relevant_size += relevant.nbytes
+            self._relevant[key] = self._relevant.get(id(concerned))
         return self._relevant[key]
 
     def class_view(self, state: "State", i: int) -> ClassView | None:
@@ -320,11 +332,13 @@ class Framework:
         for plugin, data in cycle.active_filters:
             if plugin.scope is Scope.CLUSTER:
                 passed = passed & plugin.passing(data, state, i)
-        if state.nominated and passed.any():
-            nominees = NominatedPods(state, i, self.relevant_pods(cycle))
+        if state.nominated and np.count_nonzero(passed):
             for plugin, data in cycle.active_filters:
-                if (verdicts := nominees.verdicts(plugin, data)) is not None:
-                    passed = passed & (verdicts == 0)
+                if isinstance(plugin, NodeResourcesFit):
+                    passed = passed & ~any_shortage(plugin.shortages(data, plugin.free_capacity(state, i)))
+                elif (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
+                    none_rejected = np.zeros(len(passed), dtype=np.uint8)
+                    passed = passed & (verdicts_after(plugin, data, state, i, none_rejected, nominees) == 0)
         return passed
 
     def best_node_if_feasible(self, view: ClassView, state: "State", i: int) -> int | None:
@@ -376,6 +390,10 @@ class Framework:
         self._last = None
         self._relevant = {}
         self._relevant_size = 0
+
+    def statically_passing(self, i: int) -> Bools:
+        """Return `static_mask` as if no plugin rejected pod i outright, or failed to bind it."""
+        return self._static_masks.passed(i)
 
     def static_mask(self, i: int) -> Bools:
         """Return where pod i passes the filters that do not depend on other pods; bool[N], shared."""

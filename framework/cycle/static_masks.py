@@ -14,6 +14,7 @@ from ..definitions.status import Status
 from ..plugins import FilterPlugin, StaticFilter
 from ..plugins.node_affinity import NodeAffinity
 from .binding import Binding
+from .node_rules import node_rules_key
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -21,7 +22,7 @@ if TYPE_CHECKING:
 
 
 class StaticMasks:
-    """The feasible nodes of each pod class, shared by classes that differ only in their ResourceClaims.
+    """The feasible nodes of each pod class, shared by classes with equal node rules (`node_rules`).
 
     Parameters
     ----------
@@ -47,8 +48,11 @@ class StaticMasks:
         self._order = order
         self._filters = filters
         self._pre_filters = pre_filters
+        self._rejectors = [
+            p for p in pre_filters if type(p).always_rejects is not FilterPlugin.always_rejects
+        ]
         self._masks: dict[int, Bools] = {}
-        self._by_claimless_class: dict[int, Bools] = {}
+        self._by_node_rules: dict[int, Bools] = {}
         self._pool = ArrayPool()
 
     def of(self, i: int) -> Bools:
@@ -56,25 +60,23 @@ class StaticMasks:
         info = self._cluster.pods[i]
         mask = self._masks.get(info.cls)
         if mask is None:
-            if self._binding.can_never_bind(i) or any(
-                plugin.always_rejects(i) for plugin in self._pre_filters
-            ):
+            if self._binding.can_never_bind(i) or any(plugin.always_rejects(i) for plugin in self._rejectors):
                 mask = self._pool.shared(np.zeros(self._cluster.n_nodes, np.bool_))
             else:
-                mask = self._passed(i)
+                mask = self.passed(i)
             self._masks[info.cls] = mask
         return mask
 
     def forget(self) -> None:
         """Clear all masks, so that the filters run again."""
         self._masks.clear()
-        self._by_claimless_class.clear()
+        self._by_node_rules.clear()
         self._pool = ArrayPool()
 
-    def _passed(self, i: int) -> Bools:
+    def passed(self, i: int) -> Bools:
         """Return the nodes on which pod i passes, assuming that no plugin rejects it outright."""
-        claimless_class = self._cluster.pods[i].cls_ignoring_claims
-        mask = self._by_claimless_class.get(claimless_class)
+        key = node_rules_key(self._cluster, i)
+        mask = self._by_node_rules.get(key)
         if mask is None:
             mask = np.ones(self._cluster.n_nodes, dtype=np.bool_)
             for plugin in self._order:
@@ -93,5 +95,5 @@ class StaticMasks:
                     listed_nodes = plugin.nodes(i)  # the nodes that the affinity lists by name, if any
                     if listed_nodes is not None:
                         mask &= listed_nodes
-            mask = self._by_claimless_class[claimless_class] = self._pool.shared(mask)
+            mask = self._by_node_rules[key] = self._pool.shared(mask)
         return mask

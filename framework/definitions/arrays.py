@@ -13,14 +13,27 @@ _FEW_KEYS: Final = 24
 _Array = TypeVar("_Array", bound=NDArray[Any])
 
 
+def distinct(values: Ints) -> Ints:
+    """Return each value once, ascending. This is faster than `np.unique`, which hashes them."""
+    if len(values) <= _FEW_KEYS:
+        return np.array(sorted(set(values.tolist())), dtype=np.int64)
+    ordered = np.sort(values)
+    return ordered.compress(np.append(True, ordered[1:] != ordered[:-1]))
+
+
 def representatives(keys: Ints) -> Iterator[tuple[int, int]]:
-    """Yield the first position and the frequency of each distinct key, in the order of the keys."""
-    values, counts = np.unique(keys, return_counts=True)  # asking for positions needs a slow, stable sort
-    if len(values) > _FEW_KEYS:
-        positions = np.unique(keys, return_index=True)[1].tolist()
-    else:
-        positions = [int((keys == value).argmax()) for value in values.tolist()]
-    return zip(positions, counts.tolist(), strict=True)
+    """Yield the first position and the frequency of each distinct key, in the order of these positions."""
+    is_left = np.ones(len(keys), dtype=np.bool_)
+    for _ in range(_FEW_KEYS):  # there are usually so few that this is faster than sorting
+        if not np.count_nonzero(is_left):
+            return
+        position = int(is_left.argmax())
+        is_equal = keys == keys[position]
+        is_left ^= is_equal
+        yield position, int(np.count_nonzero(is_equal))
+    left = is_left.nonzero()[0]
+    _, firsts, counts = np.unique(keys[left], return_index=True, return_counts=True)
+    yield from sorted(zip(left[firsts].tolist(), counts.tolist(), strict=True))
 
 
 class ArrayPool:

@@ -19,6 +19,7 @@ class NodeDeclaredFeatures(StaticFilter):
     """Rejects a node whose `status.declaredFeatures` lack a required feature; skips pods that need none."""
 
     name: ClassVar[str] = names.NODE_DECLARED_FEATURES
+    fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts | None:
         """Return every node's verdict."""

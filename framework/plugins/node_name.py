@@ -18,6 +18,7 @@ class NodeName(StaticFilter):
     """Rejects every node but the one in `spec.nodeName`, if that is set."""
 
     name: ClassVar[str] = names.NODE_NAME
+    fixed_reasons: ClassVar[bool] = True
 
     def verdicts(self, i: int) -> Verdicts:
         """Return every node's verdict."""

@@ -57,24 +57,20 @@ class NodeResourcesBalancedAllocation(ScorePlugin):
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Score how much the shares deviate from their mean, ignoring resources that the node lacks."""
-        has_resource, allocatable, requested = data.on(self.cluster, state, nodes)
+        has_resource, allocatable, requested = data.on(state, nodes)
+        allocatable = allocatable.astype(np.float64)
+        after = _evenness(has_resource, allocatable, requested)
         if self.cluster.release.balanced_allocation is BalancedAllocation.SHARES:
-            return _evenness(has_resource, allocatable, requested)
-        # Score the nodes with and without the pod in one call, side by side.
-        both = _evenness(
-            np.concatenate((has_resource, has_resource), axis=1),
-            np.concatenate((allocatable, allocatable), axis=1),
-            np.concatenate((requested, requested - data.request), axis=1),
-        )
-        after, before = both[: len(nodes)], both[len(nodes) :]
+            return after
+        before = _evenness(has_resource, allocatable, requested - data.request)
         half = MAX_NODE_SCORE // 2
         return half + (half + after - before) // 2
 
 
-def _evenness(has_resource: Bools, allocatable: Amounts, requested: Amounts) -> Ints:
+def _evenness(has_resource: Bools | None, allocatable: Floats, requested: Amounts) -> Ints:
     """Return S of the module's docstring, int64[K]; arguments as `ScoredResources.on` returns them."""
-    shares: Floats = np.minimum(requested.astype(np.float64) / allocatable.astype(np.float64), 1.0)
-    if np.logical_and.reduce(has_resource, axis=None):
+    shares: Floats = np.minimum(requested.astype(np.float64) / allocatable, 1.0)
+    if has_resource is None or has_resource.all():
         deviation = _deviation(shares)
     else:
         deviation = np.zeros(has_resource.shape[1], dtype=np.float64)

@@ -22,19 +22,18 @@ from ...models.errors import KubestowError
 from ...models.kubernetes.config import NodeResourcesFitArgs, PluginArgs, UtilizationShapePoint
 from ...models.kubernetes.requests import is_extended_resource
 from ..definitions import names
-from ..definitions.arrays import Ints
-from ..definitions.resources import Rows, rows_of, submatrix
+from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code
 from ..dra.extended import mapped_resources
 from ..dra.extended import nodes_with_allocatable as nodes_that_offer
-from ..index.caches import Dependency, cached
+from ..index.caches import Dependency, cached, recently_used
 from ..index.shortfalls import Shortfall, short_of
 from ..rules.scored_resources import Amounts, ScoredResources
+from ..state.free_capacity import POD_SLOTS, FreeCapacity, free_on
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
-    from ..state.nominations import NominatedUsage
     from ..state.state import State
 
 TOO_MANY_PODS: Final = "Too many pods"
@@ -43,8 +42,10 @@ TOO_MANY_PODS: Final = "Too many pods"
 _SHORT: Final = 1
 _OVERSIZED: Final = 2
 
-_MAX_MASK_RESOURCES: Final = 32
-"""The largest number of requested resources whose shortages `reason_keys` packs into a bit mask."""
+_ALL: Final = slice(None)
+
+_MAX_PRIORITIES: Final = 8
+"""The number of priorities whose free capacity is cached; the least recently used are dropped first."""
 
 
 @dataclass(slots=True, eq=False)
@@ -52,14 +53,12 @@ class ResourceRequests:
     """The resources that a pod requests, as parallel lists.
 
     `rows` holds each resource's index in `Cluster.resources`, and `served` whether DRA devices may provide
-    it. `row_index` and `demand` (a column) are the same rows and amounts in a form for vectorised checks.
+    it.
     """
 
     rows: list[int]
     amounts: list[int]
     served_by_devices: list[bool]
-    row_index: Rows
-    demand: Amounts
 
 
 @dataclass(slots=True, eq=False)
@@ -93,6 +92,10 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
             self._shape = shape_table(shape.shape)
         self._requests: dict[tuple[int, ...], ResourceRequests] = {}
         self._scored: dict[tuple[int, ...], ScoredResources] = {}
+        self._reasons = [f"Insufficient {name}" for name in cluster.resources]
+        self._smallest = [int(row.min()) if row.size else 0 for row in cluster.allocatable]
+        self._free = FreeCapacity()
+        self._free_by_priority: dict[int, FreeCapacity] = {}
         self._served = {cluster.resource_index[name] for name in mapped_resources(cluster)}
 
     def pre_filter(self, state: "State", i: int) -> ResourceRequests:
@@ -102,7 +105,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         if requests is None:
             rows = [r for r, amount in enumerate(info.request) if amount > 0 and self._is_checked[r]]
             served = [r in self._served for r in rows]
-            requests = self._requests[info.request] = self._new_requests(
+            requests = self._requests[info.request] = ResourceRequests(
                 rows, [info.request[r] for r in rows], served
             )
         return requests
@@ -110,10 +113,6 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def is_state_independent(self, i: int) -> bool:
         """Return True: PreFilter does not depend on the state."""
         return True
-
-    def _new_requests(self, rows: list[int], amounts: list[int], served: list[bool]) -> ResourceRequests:
-        demand: Amounts = np.array(amounts, dtype=self.cluster.dtype).reshape(-1, 1)
-        return ResourceRequests(rows, amounts, served, rows_of(rows), demand)
 
     def depends_only_on_load(self, data: ResourceRequests | ScoredResources) -> bool:
         """Whether the result depends only on a node's allocatable and requested amounts.
@@ -124,39 +123,47 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def filter_nodes(self, data: ResourceRequests, state: "State", i: int, nodes: Nodes) -> Verdicts:
         """Return the verdicts of some nodes."""
-        return self._verdicts(
-            data, nodes, submatrix(state.requested, data.row_index, nodes), state.pod_count[nodes]
-        )
+        is_all = isinstance(nodes, slice) and nodes == _ALL
+        free = self.free_capacity(state) if is_all else free_on(state, nodes)
+        return self.verdicts_of(data, self.shortages(data, free, nodes), nodes)
 
-    def filter_with_nominees(
-        self, data: ResourceRequests, state: "State", nodes: Nodes, nominated: "NominatedUsage"
+    def passing(self, data: ResourceRequests, state: "State", i: int) -> Bools:
+        """Return the nodes that have no shortage."""
+        return ~any_shortage(self.shortages(data, self.free_capacity(state)))
+
+    def free_capacity(self, state: "State", i: int | None = None) -> Amounts:
+        """Return `FreeCapacity.of` a state; without a pod, nominations are ignored."""
+        if i is None or not state.nominated:
+            return self._free.of(state)
+        priority = self.cluster.pods[i].priority
+        return recently_used(self._free_by_priority, priority, FreeCapacity, _MAX_PRIORITIES).of(state, i)
+
+    def shortages(
+        self, data: ResourceRequests, free: Amounts, nodes: Nodes = _ALL
+    ) -> list[tuple[str, Bools]]:
+        """Return each possible reason and the mask of the nodes that have it, given their `free` capacity."""
+        shortages = [(TOO_MANY_PODS, free[POD_SLOTS] < 1)]
+        for r, amount, is_served in zip(data.rows, data.amounts, data.served_by_devices, strict=True):
+            is_short = free[r] < amount
+            if is_served:  # devices may serve resources that the node lacks; DynamicResources checks those
+                is_short &= nodes_that_offer(self.cluster, self.cluster.resources[r])[nodes]
+            shortages.append((self._reasons[r], is_short))
+        return shortages
+
+    def verdicts_of(
+        self, data: ResourceRequests, shortages: Sequence[tuple[str, Bools]], nodes: Nodes = _ALL
     ) -> Verdicts:
-        """Filter some nodes as if their nominated pods were present."""
-        used = submatrix(state.requested, data.row_index, nodes)
-        reserved = submatrix(nominated.usage, data.row_index, nodes)
-        return self._verdicts(data, nodes, used + reserved, state.pod_count[nodes] + nominated.count[nodes])
-
-    def _verdicts(self, data: ResourceRequests, nodes: Nodes, used: Amounts, pods: Ints) -> Verdicts:
-        """Return the verdicts of some nodes, given the resources `used` and the number of `pods` on each."""
-        cluster = self.cluster
-        full = pods >= cluster.allowed_pods[nodes]
-        allocatable = submatrix(cluster.allocatable, data.row_index, nodes)
-        short = np.asarray(data.demand > allocatable - used, dtype=np.bool_)
-        oversized = np.asarray(data.demand > allocatable, dtype=np.bool_)
-        if any(data.served_by_devices):
-            # Devices may serve resources that the node lacks; DynamicResources checks those.
-            checked = np.ones(short.shape, dtype=np.bool_)
-            for k, r in enumerate(data.rows):
-                if data.served_by_devices[k]:
-                    checked[k] = nodes_that_offer(cluster, cluster.resources[r])[nodes]
-            short &= checked
-            oversized &= checked
-        insufficient = np.logical_or.reduce(short, axis=0) | full
-        if not cluster.release.oversized_unresolvable:  # 1.33 reports this as an ordinary shortage
-            oversized[:] = False
+        """Return the verdicts of some nodes, given their `shortages`."""
+        verdicts = any_shortage(shortages).view(np.uint8)
+        if not self.cluster.release.oversized_unresolvable:  # 1.33 reports this as an ordinary shortage
+            return verdicts
+        oversized = None
+        for r, amount, (_, is_short) in zip(data.rows, data.amounts, shortages[1:], strict=True):
+            if amount > self._smallest[r]:
+                exceeds = is_short & (self.cluster.allocatable[r][nodes] < amount)
+                oversized = exceeds if oversized is None else oversized | exceeds
         # An oversized request is also insufficient, so the sum is 0, `_SHORT` or `_OVERSIZED`.
-        verdicts: Verdicts = insufficient.astype(np.uint8) + np.logical_or.reduce(oversized, axis=0)
-        return verdicts
+        return verdicts if oversized is None else verdicts + oversized.view(np.uint8)
 
     def fork(self, data: ResourceRequests, state: "State", i: int, n: int) -> _Fork:
         """Return the node's free capacity."""
@@ -177,7 +184,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         ]
         if len(checked) == len(requests.rows):
             return requests
-        return self._new_requests(
+        return ResourceRequests(
             [requests.rows[k] for k in checked],
             [requests.amounts[k] for k in checked],
             [requests.served_by_devices[k] for k in checked],
@@ -214,19 +221,8 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Name every shortage."""
         short = zip(fork.requests.rows, fork.requests.amounts, fork.free, strict=True)
-        insufficient = [
-            f"Insufficient {self.cluster.resources[r]}" for r, amount, free in short if amount > free
-        ]
+        insufficient = [self._reasons[r] for r, amount, free in short if amount > free]
         return ((TOO_MANY_PODS,) if fork.slots < 1 else ()) + tuple(insufficient)
-
-    def reason_keys(self, data: ResourceRequests, state: "State", nodes: Ints) -> Ints:
-        """Return a key that is equal for nodes with equal shortages: a bit mask, or else the node's index."""
-        if any(data.served_by_devices) or len(data.rows) > _MAX_MASK_RESOURCES:
-            return nodes
-        allocatable = submatrix(self.cluster.allocatable, data.row_index, nodes)
-        free = allocatable - submatrix(state.requested, data.row_index, nodes)
-        short = np.vstack((data.demand > free, state.pod_count[nodes] >= self.cluster.allowed_pods[nodes]))
-        return np.asarray((1 << np.arange(len(short))) @ short, dtype=np.int64)
 
     def shortfalls(self, fork: _Fork, verdict: int, state: "State", i: int) -> tuple[Shortfall, ...]:
         """Report every shortage with its amounts."""
@@ -252,12 +248,13 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def score(self, data: ScoredResources, state: "State", i: int, nodes: Ints) -> Ints:
         """Average the configured resources' scores by weight."""
-        has_resource, allocatable, used = data.on(self.cluster, state, nodes)
-        points = self._points(used, allocatable)
+        has_resource, allocatable, used = data.on(state, nodes)
+        points, weights = self._points(used, allocatable), data.selection.weights
+        if has_resource is not None:
+            weights = weights * has_resource
         if self._strategy.type == "RequestedToCapacityRatio":
             # Upstream leaves resources that score 0 out of this average.
-            has_resource = has_resource & (points > 0)
-        weights = data.weights * has_resource
+            weights = weights * (points > 0)
         total: Ints = np.add.reduce(points * weights, axis=0)
         divisor = np.maximum(np.add.reduce(weights, axis=0), 1)
         if self._strategy.type == "RequestedToCapacityRatio":
@@ -278,6 +275,14 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         return points.astype(np.int64, copy=False)
 
 
+def any_shortage(shortages: Sequence[tuple[str, Bools]]) -> Bools:
+    """Return the nodes that have any of some `NodeResourcesFit.shortages`; read-only."""
+    union = shortages[0][1]
+    for _, is_short in shortages[1:]:
+        union = union | is_short
+    return union
+
+
 def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[bool]:
     """Return whether the plugin checks each resource of the cluster; extended ones may be ignored."""
     ignored, groups = set(fit.ignored_resources), set(fit.ignored_resource_groups)
@@ -287,7 +292,6 @@ def checked_resources(cluster: "Cluster", fit: NodeResourcesFitArgs) -> list[boo
     ]
 
 
-@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     """Return the free capacity that pod i needs, by cluster resource; 0 for ignored resources.
 
@@ -296,12 +300,25 @@ def resource_demand(cluster: "Cluster", i: int) -> tuple[int, ...] | None:
     tuple of int or None
         None if the pod's profile does not filter by resources, including pod slots.
     """
-    profile = cluster.profile(i)
-    if not profile.filters(names.NODE_RESOURCES_FIT):
+    info = cluster.pods[i]
+    if (checked := _checked_by_profile(cluster)[info.scheduler]) is None:
         return None
-    fit = cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT))
-    checked = zip(cluster.pods[i].request, checked_resources(cluster, fit), strict=True)
-    return tuple(amount if is_checked else 0 for amount, is_checked in checked)
+    if all(checked):
+        return info.request
+    return tuple(
+        amount if is_checked else 0 for amount, is_checked in zip(info.request, checked, strict=True)
+    )
+
+
+@cached(Dependency.INPUT, any_queue=True)
+def _checked_by_profile(cluster: "Cluster") -> dict[str, list[bool] | None]:
+    """Return `checked_resources` for each profile; None if it does not filter by resources."""
+    return {
+        name: checked_resources(cluster, cast("NodeResourcesFitArgs", profile.args(names.NODE_RESOURCES_FIT)))
+        if profile.filters(names.NODE_RESOURCES_FIT)
+        else None
+        for name, profile in cluster.profiles.items()
+    }
 
 
 def shape_table(shape: Sequence[UtilizationShapePoint]) -> Ints:

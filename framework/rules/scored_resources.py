@@ -8,7 +8,7 @@ Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from ...models.kubernetes.config import ResourceSpec
 from ..definitions.arrays import Bools, Ints
 from ..definitions.resources import CPU, EPHEMERAL_STORAGE, MEMORY, Rows, rows_of, submatrix
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -27,27 +28,53 @@ Amounts = NDArray[Any]
 _WITH_DEFAULTS: Final = (CPU, MEMORY)
 
 
-@dataclass(frozen=True, slots=True, eq=False)
-class ScoredResources:
-    """The R resources that a scorer considers for one class of pods, with one row for each.
+class _Selection(NamedTuple):
+    """The R resources that a scorer considers, with one row for each.
 
     Attributes
     ----------
     rows : int64[R] or slice
         Their indices in `Cluster.resources`; `numbers` holds the same, always as an array.
-    request : int[R, 1]
-        The amounts that the pod adds.
     weights : int64[R, 1]
     defaulted : array of int
         Which of the R rows use the scorer's defaults for missing requests. These are cpu and memory, which
         have the same row indices in `State.nonzero`.
+    allocatable : int[R, N]
+        With 1 in place of 0, so that it can be a divisor.
+    has_resource : bool[R, N] or None
+        Whether the node has any of the resource; None if all nodes have all.
     """
 
     rows: Rows
-    request: Amounts
+    numbers: Ints
     weights: Ints
     defaulted: Ints
-    numbers: Ints
+    allocatable: Amounts
+    has_resource: Bools | None
+
+
+@cached(Dependency.NODES)
+def _selection(cluster: "Cluster", weighted: tuple[tuple[int, int], ...], defaults: bool) -> _Selection:
+    """Return the selection of some pairs of a resource's index and its weight."""
+    numbers, weights = np.array(weighted, dtype=np.int64).reshape(-1, 2).T
+    allocatable = cluster.allocatable[numbers]
+    has_resource = np.asarray(allocatable > 0, dtype=np.bool_)
+    return _Selection(
+        rows=rows_of(numbers.tolist()),
+        numbers=numbers,
+        weights=weights.reshape(-1, 1),
+        defaulted=np.flatnonzero(np.isin(numbers, _WITH_DEFAULTS) & defaults),
+        allocatable=np.maximum(allocatable, 1),
+        has_resource=None if has_resource.all() else has_resource,
+    )
+
+
+@dataclass(slots=True, eq=False)
+class ScoredResources:
+    """The R resources that a scorer considers for a class of pods, and its `request` (int[R, 1])."""
+
+    selection: _Selection
+    request: Amounts
 
     @classmethod
     def of(
@@ -67,37 +94,33 @@ class ScoredResources:
         """
         info = cluster.pods[i]
         request = info.score_request if defaults else info.request
-        numbered = [(cluster.resource_index[item.name], item.weight) for item in resources]
-        scored = [(r, weight) for r, weight in numbered if r <= EPHEMERAL_STORAGE or request[r]]
-        numbers = [r for r, _ in scored]
-        return cls(
-            rows=rows_of(numbers),
-            request=np.array([request[r] for r in numbers], dtype=cluster.dtype).reshape(-1, 1),
-            weights=np.array([weight for _, weight in scored], dtype=np.int64).reshape(-1, 1),
-            defaulted=np.array(
-                [k for k, r in enumerate(numbers) if defaults and r in _WITH_DEFAULTS], dtype=np.int64
-            ),
-            numbers=np.array(numbers, dtype=np.int64),
-        )
+        weighted, amounts = [], []
+        for item in resources:
+            if (r := cluster.resource_index[item.name]) <= EPHEMERAL_STORAGE or request[r]:
+                weighted.append((r, item.weight))
+                amounts.append(request[r])
+        column: Amounts = np.array(amounts, dtype=cluster.dtype)[:, None]
+        return cls(_selection(cluster, tuple(weighted), defaults), column)
 
-    def on(self, cluster: "Cluster", state: "State", nodes: Ints) -> tuple[Bools, Amounts, Amounts]:
+    def on(self, state: "State", nodes: Ints) -> tuple[Bools | None, Amounts, Amounts]:
         """Return the amounts of some nodes.
 
         Returns
         -------
-        has : bool[R, K]
-            Whether the node has any of the resource.
+        has_resource : bool[R, K] or None
         allocatable : int[R, K]
-            The node's allocatable amount, with 1 in place of 0 so that it can be a divisor.
+            Both as in `_Selection`.
         requested : int[R, K]
             The amount requested on the node, including this pod.
         """
-        allocatable = submatrix(cluster.allocatable, self.rows, nodes)
-        if len(self.defaulted) == len(self.numbers):
-            requested = submatrix(state.nonzero, self.rows, nodes)
+        rows, numbers, _, defaulted, allocatable, has_resource = self.selection
+        if len(defaulted) == len(numbers):
+            requested = submatrix(state.nonzero, rows, nodes)
         else:
-            requested = submatrix(state.requested, self.rows, nodes)
-            if len(self.defaulted):
-                requested[self.defaulted] = submatrix(state.nonzero, self.numbers[self.defaulted], nodes)
-        has: Bools = np.asarray(allocatable > 0, dtype=np.bool_)
-        return has, np.maximum(allocatable, 1), requested + self.request
+            requested = submatrix(state.requested, rows, nodes)
+            if len(defaulted):
+                requested[defaulted] = submatrix(state.nonzero, numbers[defaulted], nodes)
+        requested += self.request
+        if has_resource is not None:
+            has_resource = has_resource.take(nodes, axis=1)
+        return has_resource, allocatable.take(nodes, axis=1), requested

@@ -137,7 +137,7 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
         return Diagnosis(binding_error.message, (*blocked_by, binding_error.plugin))
     if len(result.feasible) and not result.error():
         # The pod fits on some node in the final state, so the message starts with their number instead of 0.
-        text = fit_error(cluster.n_nodes, result.status_counts())
+        text = fit_error(cluster.n_nodes, result.reason_counts())
         return Diagnosis(f"{len(result.feasible)}{text.removeprefix('0')}", blocked_by)
     if result.error() or i in state.nominated:
         # A whole cycle builds the error message, and tries the nominated node first.

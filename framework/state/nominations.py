@@ -11,7 +11,7 @@ Sources: kube-scheduler 1.34.1 backend/queue/nominator.go, schedule_one.go (addG
 backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -91,7 +91,7 @@ class Nominations:
         self.node_of: dict[int, int] = {}
         self._pods_on: dict[int, tuple[int, ...]] = {}
         self._node_array: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
-        self._priorities = _pod_priorities(cluster)
+        self._priorities = pod_priorities(cluster)
         self._usage_by_min_priority: dict[int, NominatedUsage] = {}
         self.in_flight: frozenset[int] = frozenset()
         self.dirty_nodes = DirtyNodes()
@@ -131,15 +131,7 @@ class Nominations:
 
     def competitors_on(self, i: int, n: int) -> Nominees:
         """Return pod i's competitors on node n."""
-        return self._competitors(i, self._pods_on.get(n, ()), self.in_flight)
-
-    def frozen_competitors(self, i: int) -> Callable[[int], Nominees]:
-        """Return `competitors_on` as a function of the node, frozen at the current nominations."""
-        pods_on = self._pods_on.copy()
-        in_flight = self.in_flight
-        return lambda n: self._competitors(i, pods_on.get(n, ()), in_flight)
-
-    def _competitors(self, i: int, nominees: Sequence[int], in_flight: frozenset[int]) -> Nominees:
+        nominees, in_flight = self._pods_on.get(n, ()), self.in_flight
         pods, min_priority = self._pods, self._pods[i].priority
         competitors = [
             j for j in nominees if j != i and pods[j].priority >= min_priority and j not in in_flight
@@ -161,6 +153,8 @@ class Nominations:
     def competitors_among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
         """Return those of `pods` that are pod i's competitors, and their nodes; int64[K] both."""
         competitors = pods[self._node_array[pods] >= 0]
+        if not competitors.size:
+            return competitors, competitors
         competitors = competitors[
             (self._priorities[competitors] >= self._pods[i].priority) & (competitors != i)
         ]
@@ -220,5 +214,6 @@ class Nominations:
 
 
 @cached(Dependency.PODS, any_queue=True)
-def _pod_priorities(cluster: "Cluster") -> Ints:
+def pod_priorities(cluster: "Cluster") -> Ints:
+    """Return the priority of each pod; int64[P], shared."""
     return np.array([info.priority for info in cluster.pods], dtype=np.int64)

@@ -30,7 +30,7 @@ from .dirty_nodes import DirtyNodes
 from .nominations import Nominations
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable, Mapping
+    from collections.abc import Hashable, Iterable, Mapping, Sequence
 
     from numpy.typing import NDArray
 
@@ -313,6 +313,11 @@ class State:
         """Set the pods that are being scheduled; their nominations then reserve only a pod slot each."""
         self.nominations.set_in_flight(pods)
         self.nominations_version = next(_versions)
+
+    @property
+    def pods_by_node(self) -> Sequence[tuple[int, ...]]:
+        """The pods of each node in order of arrival; read-only. A node gets a new tuple with each change."""
+        return self._pods_on
 
     def pods_on(self, n: int) -> list[int]:
         """Return the pods of node n in order of arrival."""

@@ -19,11 +19,11 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ..cycle.cycle import find_node
+from ..cycle.dry_runs import NO_VICTIMS
 from ..cycle.group_victims import VictimUnit, units_of
 from ..cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     NO_EVICTIONS,
-    NO_VICTIMS,
     NOT_HELPFUL,
     POLICY_NEVER_MESSAGE,
     QUEUEING_SYSTEM_MESSAGE,

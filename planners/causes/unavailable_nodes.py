@@ -101,7 +101,7 @@ def describe_issues(cluster: Cluster, nodes: Sequence[int]) -> tuple[str, str]:
     numbers = state_of_node[indices]
     clauses = []
     remedies: dict[str, None] = {}
-    for position, count in sorted(representatives(numbers)):
+    for position, count in representatives(numbers):
         named = indices[numbers == numbers[position]][:_MAX_NAMES].tolist()
         node_names = _with_others([cluster.node_names[n] for n in named], count)
         clauses.append(f"{node_names} {'are' if count > 1 else 'is'} {states[numbers[position]]}")

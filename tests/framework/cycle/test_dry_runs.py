@@ -11,15 +11,17 @@ from random import Random
 import numpy as np
 import pytest
 from support.builders.core import budget, cluster, node, pod
+from support.builders.devices import claim, device_class, gpu, pod_with_claims, request, slice_on
 from support.builders.storage import bound, csi_node
 from support.generators.rounds import SMALL, Size, generate
 from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle import runtime
+from kubestow.framework.cycle import nominated_pods, runtime
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
+from kubestow.framework.cycle.capacity_dry_runs import CapacityDryRuns
 from kubestow.framework.cycle.cycle import apply, schedule_one
-from kubestow.framework.cycle.dry_runs import DryRuns, screen
+from kubestow.framework.cycle.dry_runs import screen
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.preemption import NOT_HELPFUL, dry_run, preempt
 from kubestow.framework.cycle.runtime import framework_for
@@ -51,37 +53,51 @@ class Attempt:
         """Return the best candidate and the message, from a separate dry run of every node."""
         dry_runs = {n: self.dry_run_on(n) for n in self.resolvable_nodes.tolist()}
         candidates = [run for run in dry_runs.values() if isinstance(run, Candidate)]
-        if candidates:
+        args = self.framework.profile.args("DefaultPreemption")
+        n_wanted = max(
+            len(dry_runs) * args.min_candidate_nodes_percentage // 100, args.min_candidate_nodes_absolute
+        )
+        while n_wanted < len(candidates) and all(run.violations for run in candidates[:n_wanted]):
+            n_wanted += 1
+        if candidates := candidates[:n_wanted]:
             return min(candidates, key=lambda candidate: cost_of(self.cluster_index, candidate)), ""
         size = self.cluster_index.n_nodes
-        return None, f"preemption: {fit_error(size, (dry_runs.get(n, NOT_HELPFUL) for n in range(size)))}"
+        reasons = Counter(reason for n in range(size) for reason in dry_runs.get(n, NOT_HELPFUL).reasons)
+        return None, f"preemption: {fit_error(size, reasons)}"
 
     def batched_choice(self):
         """Return the best candidate and the message of `preempt`, which batches the dry runs."""
         preemption = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
         return preemption.best, preemption.message(self.cluster_index.n_nodes)
 
-    def batched_runs(self):
-        nodes = self.resolvable_nodes
-        screening = screen(self.framework, self.state, self.i, self.result, self.pdb_tracker, nodes)
-        return DryRuns(self.framework, nodes, screening)
+    def screening(self):
+        nodes = self.result.nodes_with(Code.UNSCHEDULABLE)
+        assert nodes.nonzero()[0].tolist() == self.resolvable_nodes.tolist()
+        return screen(self.framework, self.state, self.i, self.result, self.pdb_tracker, nodes)
 
     def check_agreement(self):
         """Compare each node and the final choice; return on how many nodes the batch finds victims."""
-        assert self.result.status_counts() == Counter(map(self.result.status, self.result.rejected(None)))
+        if self.result.pre_filter is None:
+            reasons = (reason for n in self.result.rejected() for reason in self.result.status(n).reasons)
+            assert +self.result.reason_counts() == Counter(reasons)
         if not len(self.resolvable_nodes):
             return 0
-        runs = self.batched_runs()
-        for position, n in enumerate(self.resolvable_nodes.tolist()):
-            if runs.decided_in_batch[position]:
+        promising, special, inputs = self.screening()
+        for n in self.resolvable_nodes.tolist():
+            assert promising[n] or not isinstance(self.dry_run_on(n), Candidate)
+        n_candidates = 0
+        if (plain := np.flatnonzero(promising & ~special)).size:
+            runs = CapacityDryRuns(inputs, plain)
+            n_candidates = runs.helps.sum()
+            for position, n in enumerate(plain.tolist()):
                 single_result = self.dry_run_on(n)
-                assert runs.helps[position] == isinstance(single_result, Candidate)
+                assert runs.helps[position] == runs.fits[position] == isinstance(single_result, Candidate)
                 if runs.helps[position]:
-                    assert runs.cheapest([position]) == (cost_of(self.cluster_index, single_result), position)
-                    assert runs.violations[position] == single_result.violations
+                    assert runs.cheapest(np.array([position])) == single_result
+                    assert runs.is_compliant[position] == (not single_result.violations)
         if self.cluster_index.pods[self.i].preempts and self.i not in self.state.nominated:
             assert self.batched_choice() == self.sequential_choice()
-        return runs.helps.sum()
+        return n_candidates
 
 
 @pytest.mark.parametrize("path", INSTANCES, ids=lambda path: f"{path.parent.name}/{path.name[:3]}")
@@ -164,8 +180,11 @@ def interacting_cluster(rng):
     return build_cluster(cluster(objects, running, pending))
 
 
+@pytest.mark.parametrize("few_changes", [0, 6])
 @pytest.mark.parametrize("seed", range(12))
-def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
+def test_batched_dry_runs_match_with_every_kind_of_filter(seed, few_changes, monkeypatch):
+    """Without the shortcut for few changes, each filter evaluates them in bulk if it can."""
+    monkeypatch.setattr(nominated_pods, "_FEW_CHANGES", few_changes)
     rng = Random(seed)
     cluster_index = interacting_cluster(rng)
     state, pdb_tracker = State.initial(cluster_index), PdbTracker(cluster_index)
@@ -176,6 +195,53 @@ def test_classes_with_equal_requests_share_results_but_not_forced_victims(seed):
             state.nominate(i, rng.randrange(cluster_index.n_nodes))
         elif rng.random() < 0.5:
             apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
+
+
+def limiting_candidates(number):
+    """Return a configuration with which preemption stops after this many candidates."""
+    args = {"minCandidateNodesPercentage": 0, "minCandidateNodesAbsolute": number}
+    return {"profiles": [{"pluginConfig": [{"name": "DefaultPreemption", "args": args}]}]}
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_batched_dry_runs_match_on_nodes_with_many_small_pods(seed):
+    """The victims reach beyond the pods that a batch removes at first, and there are several batches."""
+    rng = Random(seed)
+    nodes = [node(f"n{k}", cpu="7", memory="7Gi") for k in range(7)]
+    running = [
+        pod(f"v{n}-{k}")
+        .req(cpu=f"{rng.choice((50, 100, 150))}m", memory=f"{rng.choice((50, 100, 150))}Mi")
+        .priority(rng.choice((-5, 0, 1, 9)))
+        .label(app=rng.choice("xyyy"))
+        .on(f"n{n}")
+        for n in range(7)
+        for k in range(64)
+    ]
+    pending = [
+        pod(f"p{k}").req(cpu=rng.choice("124"), memory=f"{rng.choice('124')}Gi").priority(5) for k in range(5)
+    ]
+    pdb, configuration = (
+        budget("b", app="x", allowed=rng.randrange(6)),
+        limiting_candidates(rng.choice((1, 3))),
+    )
+    cluster_index = build_cluster(cluster(nodes, running, pending, pdb, configuration=configuration))
+    state, pdb_tracker = State.initial(cluster_index), PdbTracker(cluster_index)
+    n_candidates = 0
+    for i in cluster_index.pending:
+        attempt = Attempt(cluster_index, state, i, pdb_tracker)
+        n_candidates += attempt.check_agreement()
+        apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
+    assert n_candidates
+
+
+def test_batch_skips_nodes_without_the_preemptors_devices():
+    """Preemption frees no device, so only node b, which has a free one, is a candidate."""
+    nodes = [node(name, cpu="2") for name in "ab"]
+    running = [pod(f"v-{name}").req(cpu="2").priority(k).on(name) for k, name in enumerate("ab")]
+    devices = [device_class("gpu"), slice_on("b", gpu("gpu-0")), claim("c", request("r"))]
+    attempt = attempt_for(nodes, running, devices, pod_with_claims("p", "c").req(cpu="2").priority(10))
+    assert attempt.screening().promising.tolist() == [False, True]
+    assert attempt.check_agreement() == 1
 
 
 def test_a_change_on_another_node_changes_which_victim_is_forced():
@@ -198,8 +264,8 @@ def test_a_change_on_another_node_changes_which_victim_is_forced():
     def highest_victim_priority():
         attempt = Attempt(cluster_index, state, first.i, first.pdb_tracker)
         attempt.check_agreement()
-        cost_on_n, _ = attempt.batched_runs().cheapest([0])
-        return cost_on_n.highest
+        on_n = CapacityDryRuns(attempt.screening().inputs, np.array([0])).cheapest(np.array([0]))
+        return cost_of(cluster_index, on_n).highest
 
     assert highest_victim_priority() == 2  # v
     state.place(cluster_index.pod_index["default/r"], cluster_index.node_index["o"])
@@ -323,7 +389,8 @@ ANTI_AFFINE_VICTIM = pod("w").req(cpu="1").on("n").label(app="x").anti("hostname
 )
 def test_batch_decides_node_unless_two_victims_matter_to_other_filters(objects, decided_in_batch):
     attempt = attempt_for(*objects)
-    assert attempt.batched_runs().decided_in_batch.tolist() == [decided_in_batch]
+    promising, special, _ = attempt.screening()
+    assert (not (promising & special).any()) == decided_in_batch
     attempt.check_agreement()
 
 
@@ -334,15 +401,17 @@ def test_relevant_pods_cache_is_per_class_and_cleared_above_its_limit(monkeypatc
     state, framework = State.initial(cluster_index), framework_for(cluster_index, 0)
 
     def relevant_pods(i):
-        return framework.relevant_pods(framework.pre_filter(state, i))
+        filters = framework.pre_filter(state, i).active_filters
+        [(plugin, data)] = [(plugin, data) for plugin, data in filters if plugin.name == "NodePorts"]
+        return framework.relevant_pods(plugin, data, i)
 
-    monkeypatch.setattr(runtime, "_MAX_RELEVANT_BYTES", 8)
+    monkeypatch.setattr(runtime, "_MAX_RELEVANT_BYTES", 24)
     first = relevant_pods(0)
-    assert relevant_pods(1).listed.tolist() == [1]  # the cache held one pod, which is within the limit
+    assert relevant_pods(1).pods.tolist() == [1]  # the cache held one pod, which is within the limit
     assert relevant_pods(0) is first
-    assert relevant_pods(2).listed.tolist() == [2]  # it held two, so it was cleared first
+    assert relevant_pods(2).pods.tolist() == [2]  # it held two, so it was cleared first
     assert relevant_pods(0) is not first
-    assert relevant_pods(0).listed.tolist() == [0]
+    assert relevant_pods(0).pods.tolist() == [0]
 
 
 def test_candidate_limit_counts_nodes_in_input_order():
@@ -350,18 +419,7 @@ def test_candidate_limit_counts_nodes_in_input_order():
     nodes = [node(name, cpu="2") for name in ("a", "b", "c")]
     running = [pod(f"v-{name}").req(cpu="2").priority(k).on(name).label(app=name)
                for k, name in ((3, "a"), (2, "b"), (1, "c"))]  # fmt: skip
-    configuration = {
-        "profiles": [
-            {
-                "pluginConfig": [
-                    {
-                        "name": "DefaultPreemption",
-                        "args": {"minCandidateNodesPercentage": 0, "minCandidateNodesAbsolute": 1},
-                    }
-                ]
-            }
-        ]
-    }
+    configuration = limiting_candidates(1)
     cluster_index = build_cluster(
         cluster(nodes, running, budget("b", app="a", allowed=0), PREEMPTOR, configuration=configuration)
     )

@@ -5,7 +5,6 @@ from support.builders.core import cluster, node, pod
 from support.runners.filters import run_pass
 
 from kubestow.framework.definitions.message import fit_error
-from kubestow.framework.definitions.status import Code, Status
 from kubestow.framework.runs.trace import trace
 
 
@@ -40,9 +39,9 @@ def test_reasons_are_counted_and_sorted(too_small, tainted, body):
     assert filter_message(too_small, tainted) == f"0/{too_small + tainted} nodes are available: {body}"
 
 
-def test_each_reason_of_a_node_is_counted():
-    status = Status(Code.UNSCHEDULABLE, "NodeResourcesFit", ("Too many pods", "Insufficient cpu"))
-    assert fit_error(2, [status] * 2) == "0/2 nodes are available: 2 Insufficient cpu, 2 Too many pods."
+def test_reasons_are_sorted_as_text_and_omitted_without_nodes():
+    reasons = {"Too many pods": 2, "Insufficient cpu": 10, "Insufficient memory": 0}
+    assert fit_error(12, reasons) == "0/12 nodes are available: 10 Insufficient cpu, 2 Too many pods."
 
 
 def test_cluster_without_nodes_reports_no_nodes_available():
