@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ..framework.cycle.runtime import framework_for
-from ..framework.definitions.arrays import ArrayPool
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
 from ..framework.planning.measures.custom_tiers import custom_tiers
@@ -37,6 +36,7 @@ from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
 from .device_problem import may_merge
 from .devices.build import device_problem
+from .node_limits import NodeLimitsPool
 from .problem import PodClass, Problem, VictimClass, by_node
 
 if TYPE_CHECKING:
@@ -114,7 +114,7 @@ def build_problem(
         victims_on=by_node(victims),
     )
     classes = []
-    pool = ArrayPool()  # lets the classes share equal arrays
+    pool = NodeLimitsPool()
     for index, (key, pods) in enumerate(pods_by_key.items()):
         listener("finding classes: classes", index, len(pods_by_key))
         classes.append(_pod_class(problem, index, tuple(pods), static_masks[key], pool))
@@ -182,7 +182,7 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
 
 
 def _pod_class(
-    problem: Problem, index: int, pods: tuple[int, ...], static_mask: Bools, pool: ArrayPool
+    problem: Problem, index: int, pods: tuple[int, ...], static_mask: Bools, pool: NodeLimitsPool
 ) -> PodClass:
     """Build a pod class, with the per-node limits of all families applied."""
     cluster = problem.cluster
@@ -201,16 +201,13 @@ def _pod_class(
             for name in device_backed_resources(cluster, info.index)
         },
     )
-    pod_class = with_limit(mask=static_mask, limit=np.multiply(static_mask, len(pods), dtype=np.int64))
+    limits = pool.of_mask(static_mask, len(pods))
+    pod_class = with_limit(mask=limits.mask, limit=limits)
     for family in ENCODERS:
-        limit = family.limit(problem, pod_class)
-        if limit is not None:
-            limit = np.minimum(pod_class.limit, limit).astype(np.int64, copy=False)
-            np.maximum(limit, 0, out=limit)
-            pod_class = with_limit(mask=limit > 0, limit=limit)
-    # No limit exceeds the number of pods, and a narrow copy is much faster to hash.
-    limit = pool.shared(pod_class.limit, key=pod_class.limit.astype(np.min_scalar_type(len(pods))))
-    return with_limit(mask=pool.shared(pod_class.mask, key=np.packbits(pod_class.mask)), limit=limit)
+        if (limit := family.limit(problem, pod_class)) is not None:
+            limits = pool.lowered(limits, limit)
+            pod_class = with_limit(mask=limits.mask, limit=limits)
+    return pod_class
 
 
 def _preemptor_reach(

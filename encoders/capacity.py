@@ -28,7 +28,7 @@ from .terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..framework.definitions.arrays import Ints
+    from ..framework.definitions.arrays import Bools, Ints
     from .context import Context
     from .problem import PodClass, Problem
 
@@ -104,15 +104,16 @@ def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) 
     return False
 
 
-def limit(problem: Problem, cls: PodClass) -> Ints | None:
+def limit(problem: Problem, cls: PodClass) -> Ints | Bools | None:
     """Bound the class's pods on each node by its free capacity, with every possible victim evicted."""
     if not cls.checks_resources:
         return None
-    max_pods: Ints = problem.max_slots
+    is_single = cls.size == 1  # a mask then suffices, and is several times faster
+    max_pods: Ints | Bools = problem.max_slots > 0 if is_single else problem.max_slots
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
             free = problem.max_free[r]  # negative on an overcommitted node
-            fitting = free >= request if cls.size == 1 else free // request  # a division is much slower
+            fitting = free >= request if is_single else free // request
             if r in cls.served_by_devices:  # no limit on the nodes where DRA devices provide the resource
                 fitting = np.where(cls.served_by_devices[r], max_pods, fitting)
             max_pods = np.minimum(max_pods, fitting)

@@ -15,7 +15,7 @@ from ..framework.definitions import names
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
-    from ..framework.definitions.arrays import Ints
+    from ..framework.definitions.arrays import Bools, Ints
     from .context import Context
     from .problem import PodClass, Problem, VictimClass
 
@@ -104,7 +104,7 @@ class Family:
     name: str
     applies: Callable[[Problem], bool]
     encode: Callable[[Context], None]
-    limit: Callable[[Problem, PodClass], Ints | None] = no_limit
+    limit: Callable[[Problem, PodClass], Ints | Bools | None] = no_limit
     ties: Callable[[Problem], Iterable[Tie]] = no_ties
     order_sensitive: Callable[[Problem], Iterable[Relation]] = no_relations
     heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_bound_last

@@ -18,6 +18,7 @@ import numpy as np
 from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
 from ..models.released_names import with_released_names
+from .node_limits import LimitField
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
@@ -68,8 +69,8 @@ class PodClass:
     request: Ints
     checks_resources: bool
     mask: Bools
-    limit: Ints
-    served_by_devices: dict[int, Bools]
+    limit: LimitField = LimitField()  # noqa: RUF009 - a descriptor
+    served_by_devices: dict[int, Bools] = field(default_factory=dict)
 
     @property
     def pod(self) -> int:
@@ -84,7 +85,10 @@ class PodClass:
     @property
     def placeable(self) -> int:
         """An upper bound on its placed pods, even without any other pending pod."""
-        return min(self.size, int(self.limit.sum()))
+        # One pod on each node of the mask usually suffices, and `limit` is only computed on demand.
+        return (
+            self.size if np.count_nonzero(self.mask) >= self.size else min(self.size, int(self.limit.sum()))
+        )
 
 
 @with_released_names
@@ -223,6 +227,8 @@ class Problem:
 
     def classes_filtered_by(self, plugin: str, classes: Iterable[PodClass]) -> list[PodClass]:
         """Return the classes whose scheduler profile has the given filter plugin."""
+        if all(profile.filters(plugin) for profile in self.cluster.profiles.values()):
+            return list(classes)
         return [c for c in classes if self.cluster.profile(c.pod).filters(plugin)]
 
     @property
@@ -373,13 +379,17 @@ class Problem:
             fixed_nodes += group.running_nodes
             if terminating:
                 fixed_nodes += group.terminating_nodes
-        victims = sorted((v for group in selected for v in group.victims), key=lambda v: v.index)
+        victims = [v for group in selected for v in group.victims if terminating or not v.terminating]
+        classes = [c for group in selected for c in group.classes]
+        if len(selected) > 1:
+            victims.sort(key=lambda v: v.index)
+            classes.sort(key=lambda c: c.index)
         checkpoint(_SELECT_WORK + len(label_classes) // _LABEL_CLASSES_PER_WORK)
         return Matching(
             fixed_nodes=np.array(fixed_nodes, dtype=np.int64),
             n_nodes=self.cluster.n_nodes,
-            victims=tuple(v for v in victims if terminating or not v.terminating),
-            classes=tuple(sorted((c for group in selected for c in group.classes), key=lambda c: c.index)),
+            victims=tuple(victims),
+            classes=tuple(classes),
         )
 
     @cached_property
@@ -404,7 +414,7 @@ class Problem:
         return groups
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class _LabelGroup:
     """The pods of one label class, of which `pod` is a representative.
 

@@ -155,7 +155,8 @@ class _CounterBuilder:
 
     def _class_numbers(self, classes: Iterable[PodClass], victims: Iterable[VictimClass] = ()) -> list[int]:
         """Return the numbers of some pod classes and victim classes in the array model."""
-        return [*(c.index for c in classes), *(len(self._problem.classes) + v.index for v in victims)]
+        first_victim = len(self._problem.classes)
+        return [c.index for c in classes] + [first_victim + v.index for v in victims]
 
     def _select(self, matches: Callable[[int], bool], term: AffinityTerm) -> Matching:
         return self._problem.select_by_labels(matches, among=term.selector, namespaces=term.namespaces)
@@ -280,12 +281,17 @@ class _CounterBuilder:
 
     def spread(self) -> Iterator[DomainCounter]:
         """Yield the counters of hard spread constraints, including those that became soft (KEP-3990)."""
+        key_by_scope: dict[tuple[str, int], int] = {}
         for constraints, soft in ((hard_constraints, False), (fallen_back_constraints, True)):
             for group in spread_groups(self._problem, constraints):
                 matched = group.matching
-                key = self._keys.number(np.where(group.eligible, group.domain_of, -1))
-                pods = len(matched.fixed_nodes) + sum(c.size for c in matched.classes)
-                pods += sum(v.size for v in matched.victims)
+                scope = group.constraint.topology_key, id(group.eligible)  # equal masks are one object
+                if (key := key_by_scope.get(scope)) is None:
+                    key = key_by_scope[scope] = self._keys.number(
+                        np.where(group.eligible, group.domain_of, -1)
+                    )
+                pods = len(matched.fixed_nodes) + sum([c.size for c in matched.classes])
+                pods += sum([v.size for v in matched.victims])
                 # With fewer pods than domains, some domain stays empty and the minimum is zero.
                 from_zero = group.minimum_is_zero or pods < self._keys.sizes[key]
                 yield DomainCounter(

@@ -47,12 +47,15 @@ class MaskTable:
     def __init__(self) -> None:
         self.masks: list[Bools] = []
         self._numbers: dict[bytes, int] = {}
+        self._number_by_id: dict[int, int] = {}  # only of the arrays in `masks`, whose ids stay valid
 
     def index_of(self, mask: Bools) -> int:
         """Return the number of a set, adding it if it is new."""
-        number = self._numbers.setdefault(np.packbits(mask).tobytes(), len(self.masks))
-        if number == len(self.masks):
-            self.masks.append(mask)
+        if (number := self._number_by_id.get(id(mask))) is None:
+            number = self._numbers.setdefault(np.packbits(mask).tobytes(), len(self.masks))
+            if number == len(self.masks):
+                self.masks.append(mask)
+                self._number_by_id[id(mask)] = number
         return number
 
 
@@ -178,8 +181,9 @@ def _with_topology_keys(problem: Problem, pod: int, mask: Bools) -> Bools:
     """Remove the nodes that lack a topology key which a pod's hard constraints need."""
     cluster = problem.cluster
     labels = [constraint.topology_key for constraint in hard_constraints(cluster, pod)]
-    if cluster.profile(pod).filters(names.INTER_POD_AFFINITY):
-        labels += [term.topology_key for term in required_affinity(cluster, pod)]
+    if (terms := required_affinity(cluster, pod)) and cluster.profile(pod).filters(names.INTER_POD_AFFINITY):
+        labels += [term.topology_key for term in terms]
     for label in labels:
-        mask = mask & cluster.domains(label).present
+        if not (domains := cluster.domains(label)).covers_all_nodes:
+            mask = mask & domains.present
     return mask

@@ -31,6 +31,7 @@ SHARED_MODULES = {
     "family",
     "linear",
     "mobility",
+    "node_limits",
     "problem",
     "skew_repair",
     "quota_rows",
