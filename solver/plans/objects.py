@@ -40,7 +40,7 @@ def objects_of(
     allocations: Mapping[str, Allocation],
     end: State,
 ) -> PlanObjects:
-    """Return the objects that a plan affects.
+    """Return the objects that a plan affects. Its document and its replay share the result for equal inputs.
 
     Parameters
     ----------
@@ -53,10 +53,29 @@ def objects_of(
     end : State
         The state in which the moves end; it is only read.
     """
+    volumes, latest = _volume_claims(cluster, moves, end), _latest_objects(cluster)
+    inputs = tuple(moves), set(violating), dict(allocations), volumes
+    if not latest or latest[0][0] != inputs:
+        latest[:] = [(inputs, _objects(cluster, steps, moves, violating, allocations, volumes))]
+    return latest[0][1]
+
+
+@cached(Dependency.STRUCTURE | Dependency.SNAPSHOT)
+def _latest_objects(cluster: Cluster) -> list[tuple[object, PlanObjects]]:
+    return []
+
+
+def _objects(
+    cluster: Cluster,
+    steps: Sequence[Step],
+    moves: Sequence[Move],
+    violating: Collection[str | None],
+    allocations: Mapping[str, Allocation],
+    volumes: Mapping[int, tuple[TouchedVolumeClaim, ...]],
+) -> PlanObjects:
     # Evictions that respect their PDBs are sent to the API server first, so they get the PDBs' allowances.
     steps_as_sent = in_request_order(steps, violating)
     pdbs_by_victim, refused = _eviction_verdicts(cluster, steps_as_sent)
-    volumes = _volume_claims(cluster, moves, end)
     pods = []
     for i in dict.fromkeys(m.pod for m in moves if not isinstance(m, Deallocate)):
         info = cluster.pods[i]
@@ -68,7 +87,7 @@ def objects_of(
                 refused=i in refused,
                 needs_admission=NEEDS_ADMISSION in info.pod.metadata.annotations,
                 reservations=_reservations(cluster, i, allocations) if info.initial_node < 0 else (),
-                volume_claims=tuple(volume.claim for volume in volumes.get(i, ())),
+                volume_claims=tuple([volume.claim for volume in volumes[i]]) if i in volumes else (),
             )
         )
     return PlanObjects(
@@ -118,7 +137,7 @@ def _volume_claims(
     by_pod: dict[int, tuple[TouchedVolumeClaim, ...]] = {}
     listed: set[str] = set()
     for move in moves:
-        if not isinstance(move, Bind):
+        if not isinstance(move, Bind) or move.pod not in uses.pods:
             continue
         claims = []
         for key in dict.fromkeys(use.key for use in uses.of(move.pod).claims):

@@ -51,6 +51,9 @@ def preemptor_by_victim(
     preferred : frozenset of int
         The pods to choose if they qualify. Otherwise the qualifying pod that is bound first is chosen.
     """
+    victim_nodes = {move.pod: _nearest_first(cluster, move.pod) for move in moves if isinstance(move, Leave)}
+    if not victim_nodes:
+        return {}
     gang_start: dict[int, int] = {}  # gang -> the step at which its first member is bound
     bound_on: dict[int, list[tuple[int, int]]] = {}  # node -> (start step, pod) for each pod bound there
     for k, move in enumerate(moves):
@@ -62,7 +65,7 @@ def preemptor_by_victim(
     by_victim: dict[int, int | None] = {}
     for k, move in enumerate(moves):
         if isinstance(move, Leave):
-            nodes = _nearest_first(cluster, move.pod)
+            nodes = victim_nodes[move.pod]
             later = [pod for node in nodes for start, pod in bound_on.get(node, ()) if start > k]
             candidates = chain(filter(preferred.__contains__, later), later)
             by_victim[move.pod] = next((p for p in candidates if may_preempt(cluster, p, move.pod)), None)
