@@ -8,9 +8,11 @@ import signal
 import sys
 import threading
 import time
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from functools import partial
 from multiprocessing.connection import wait
+from multiprocessing.reduction import ForkingPickler
+from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InternalError, KubestowError, is_interrupt
@@ -211,12 +213,18 @@ def _interrupts_blocked() -> Iterator[None]:
 
 
 class _ParentChannel:
-    """A child process's connection to its parent. Ctrl-C is deferred while a message is being sent."""
+    """A child process's connection to its parent.
+
+    A thread writes the messages. Otherwise a large one would stop the task until the parent reads it, and
+    Ctrl-C could cut it off.
+    """
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._sending = False
-        self._signalled = False
+        self._messages: SimpleQueue[bytes | None] = SimpleQueue()
+        self._writer = threading.Thread(target=self._write, daemon=True)
+        self._writer.start()
+        self._is_ending = False
         signal.signal(signal.SIGINT, self._interrupt)
         # SIGTERM kills the child instead of interrupting it, so the parent sees a lost task.
         signal.signal(signal.SIGTERM, signal.SIG_DFL)
@@ -227,25 +235,24 @@ class _ParentChannel:
             signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
 
     def _interrupt(self, number: int, frame: FrameType | None) -> None:
-        if self._sending:
-            self._signalled = True
-        else:
+        if not self._is_ending:
             raise KeyboardInterrupt
 
+    def _write(self) -> None:
+        with self._connection, suppress(BrokenPipeError):  # the parent has gone
+            for message in iter(self._messages.get, None):
+                self._connection.send_bytes(message)
+
     def send_progress(self, item: Any) -> None:
-        """Send progress, deferring any interrupt until it is sent."""
-        self._sending = True
-        self._connection.send(("progress", item))
-        self._sending = False
-        if self._signalled:
-            self._signalled = False
-            raise KeyboardInterrupt
+        """Send progress, without waiting for the parent."""
+        self._messages.put(bytes(ForkingPickler.dumps(("progress", item))))
 
     def send_last(self, kind: str, content: Any = None) -> None:
         """Send the final message, and ignore Ctrl-C from now on."""
-        self._sending = True
-        self._connection.send((kind, content))
-        self._connection.close()
+        self._is_ending = True
+        self._messages.put(bytes(ForkingPickler.dumps((kind, content))))
+        self._messages.put(None)
+        self._writer.join()
 
 
 def _exit_with_parent(parent_id: int) -> None:

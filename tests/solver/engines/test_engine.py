@@ -22,7 +22,7 @@ from kubestow.solver.api import solve
 from kubestow.solver.deadline import monotonic
 from kubestow.solver.decomposition.search import search_round
 from kubestow.solver.engines.dask_engine import require_dask
-from kubestow.solver.engines.engine import InProcess, Processes, engine_for
+from kubestow.solver.engines.engine import BackgroundTask, InProcess, Processes, engine_for
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.bound import tiers_of
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -128,6 +128,19 @@ def test_process_that_exits_while_sending_its_result_is_reported():
 
 
 @pytest.mark.slow
+def reporting_much(path, task, report):
+    report(bytes(2**22))  # more than a pipe holds
+    path.touch()
+
+
+def test_task_goes_on_while_its_report_is_unread(tmp_path):
+    task = BackgroundTask(reporting_much, tmp_path / "done")
+    while not (tmp_path / "done").exists():  # if the report blocked the task, the test would time out
+        time.sleep(0.01)
+    assert len(task.receive()) == 2**22
+    task.close()
+
+
 def test_search_fails_if_component_process_exits(round_of_three, monkeypatch):
     monkeypatch.setattr("kubestow.solver.decomposition.search.search_part", exiting)
     with pytest.raises(InternalError, match="exited with code 3"):
