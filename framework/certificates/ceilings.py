@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -75,8 +75,12 @@ class Ceiling:
 
         The result has an extra last entry of zero, so that it can be indexed with the domain -1.
         """
-        domains = self.domain[nodes]
-        return np.bincount(domains[domains >= 0], minlength=self.domain.max() + 2)
+        counts = np.bincount(self.domain[nodes] + 1, minlength=self._n_domains + 2)
+        return counts[1:]
+
+    @cached_property
+    def _n_domains(self) -> int:
+        return int(self.domain.max()) + 1
 
     def existing_domains(self) -> Bools:
         """Return which domains have a counted node, in the shape of `by_domain`."""
@@ -161,14 +165,19 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
         for constraint in hard_constraints(cluster, pod):
             _, carriers = groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))
             carriers[cls] = None  # an ordered set
+    # For each key and mask: the domain of each node, and the number of domains other than -1.
+    domains: dict[tuple[str, int], tuple[NDArray[np.int32], int]] = {}
     for constraint, carriers in groups.values():
         pod, key = pods[next(iter(carriers))], constraint.topology_key
-        domain = np.where(eligible_nodes(cluster, pod, constraint), cluster.domains(key).ids, -1)
+        eligible = eligible_nodes(cluster, pod, constraint)  # equal masks are one object
+        if (key, id(eligible)) not in domains:
+            domain = np.where(eligible, cluster.domains(key).ids, -1)
+            domains[key, id(eligible)] = domain, int(np.count_nonzero(np.bincount(domain + 1)[1:]))
+        domain, n_domains = domains[key, id(eligible)]
         matches = partial(spread_matches, cluster, constraint, pod)
         matching_classes, matching_running = model.select(
             frozenset((constraint.namespace,)), constraint.selector, matches
         )
-        n_domains = np.count_nonzero(np.bincount(domain + 1)[1:])  # without the domain -1
         minimum_is_zero = n_domains < max(constraint.min_domains, 1)  # the rule of minDomains
         yield Ceiling(
             name=constraint_name(cluster, pod, constraint),

@@ -118,7 +118,7 @@ class Lagrangian:
                 carrier, match = np.searchsorted(classes, [*affinity.carriers, *affinity.matching])
                 available = placement_limits.copies[affinity.matching[0]]
                 for node in np.flatnonzero(
-                    (copies[:, carrier] * available > 0) & ~affinity.is_satisfied
+                    (copies[:, carrier] > 0) & (available > 0) & ~affinity.is_satisfied
                 ).tolist():
                     copies[node, match] = available[node]  # even without a profit of its own
                     pairs[node].append((carrier, match))
@@ -245,7 +245,7 @@ class Lagrangian:
         A row whose name has no domain is the sum of the rows of all domains.
         """
         # A ceiling without a name comes from a running pod's anti-affinity, and has no rows.
-        ceilings = {ceiling.name: ceiling for ceiling in self._placement_limits.occupancy if ceiling.name}
+        ceilings = {ceiling.name: ceiling for ceiling in self._placement_limits.ceilings if ceiling.name}
         last_steps = {ceiling: self._unused.pop(f"lastStep[{name}]", 0) for name, ceiling in ceilings.items()}
         multipliers: dict[Ceiling, dict[str, Ints]] = defaultdict(dict)  # by ceiling, kind of row and domain
         multipliers.update((ceiling, {}) for ceiling, multiplier in last_steps.items() if multiplier)
@@ -262,7 +262,7 @@ class Lagrangian:
                 raise InvalidCertificate(f"the input has no row {name}")
             multipliers[ceiling][kind] = multipliers[ceiling].get(kind, 0) + selected * multiplier
         for ceiling, rows in multipliers.items():
-            zero = np.zeros_like(self._placement_limits.occupancy[ceiling].running)
+            zero = np.zeros_like(self._placement_limits.occupancy(ceiling).running)
             cap, skew, minimum = (rows.get(kind, zero) for kind in ("ceiling", "skew", "minimum"))
             self._add_ceiling(ceiling, cap, skew, minimum, last_steps[ceiling])
 
@@ -294,7 +294,7 @@ class Lagrangian:
 
         lastStep: new − evicted                  <= intercept + slope·t·(high − low)
         """
-        low, high, running, _ = self._placement_limits.occupancy[ceiling]
+        low, high, running = self._placement_limits.occupancy(ceiling)
         free_at_low = np.maximum(ceiling.limit + low - running, 0)
         free_at_high = np.maximum(ceiling.limit + high - running, 0)
         spare = self._placement_limits.spare(ceiling)  # limit + high − staying
@@ -328,7 +328,7 @@ class Lagrangian:
         The last step adds only 1, which becomes the slope. The lowest line with that slope that is not below
         any of these points is 5 + rise. Any other slope would give a valid row too.
         """
-        low, high, running, _ = self._placement_limits.occupancy[ceiling]
+        low, high, running = self._placement_limits.occupancy(ceiling)
         running = running[ceiling.existing_domains()]
         n_carriers = int(self._model.sizes[list(ceiling.counted_carriers)].sum())
         admitted_by_rise = [

@@ -52,7 +52,7 @@ class NodeModel:
         Equivalent pending pods. The first pod names the class.
     sizes, demand : int64[K], int64[K, D]
         The number of pods in each class, and the demand of one of them.
-    masks : bool[K, N]
+    masks : list of bool[N]
         The nodes that pass a class's static filters.
     initial_nodes : int64[P]
         The node of each running pod.
@@ -84,8 +84,7 @@ class NodeModel:
         self.class_of = {pod: cls for cls, pods in enumerate(self.classes) for pod in pods}
         self.sizes = np.array([len(pods) for pods in self.classes], dtype=np.int64)
         self.demand = self.amounts[[pods[0] for pods in self.classes]]
-        class_masks = [masks[pods[0]] for pods in self.classes]
-        self.masks = np.array(class_masks, np.bool_).reshape(-1, cluster.n_nodes)
+        self.masks = [masks[pods[0]] for pods in self.classes]
         self.gains = self._gains()
         self.evictions = self._evictions()
         limits = {f"pdb[{budget.key}]": budget.allowed for budget in budgets(cluster)}
@@ -139,6 +138,11 @@ class NodeModel:
         """Group the pending pods that no constraint and no tier can tell apart."""
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
         classes: dict[Hashable, list[int]] = defaultdict(list)
+        numbers: dict[bytes, int] = {}
+        distinct = {id(mask): mask for mask in masks.values()}
+        mask_numbers = {
+            key: numbers.setdefault(mask.tobytes(), len(numbers)) for key, mask in distinct.items()
+        }
         for pod, mask in masks.items():
             info, group = cluster.pods[pod], group_of(cluster, pod)
             objective = (
@@ -147,7 +151,7 @@ class NodeModel:
                 pod in cluster.protected_pods,
                 group and group.index,
             )
-            key = (info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask.tobytes())
+            key = (info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask_numbers[id(mask)])
             classes[key].append(pod)
         return list(classes.values())
 

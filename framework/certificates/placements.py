@@ -47,8 +47,6 @@ class Occupancy(NamedTuple):
     """An upper bound on the minimum at the time when the last carrier is bound."""
     running: Ints
     """The number of counted running pods in each domain."""
-    staying: Ints
-    """The number of counted running pods in each domain that cannot be evicted."""
 
 
 class PlacementLimits:
@@ -58,8 +56,8 @@ class PlacementLimits:
     ----------
     capacity : int64[N, D]
         Each node's free capacity once all its victims are evicted, which is the capacity of its knapsack.
-    copies : int64[K, N]
-        The maximum number of pods of each class on each node.
+    copies : int[K, N]
+        The maximum number of pods of each class on each node, in the smallest signed type that holds them.
     placeable : int64[K]
         The maximum number of pods of each class on all nodes together.
     is_victim : bool[P]
@@ -84,7 +82,8 @@ class PlacementLimits:
         # knapsack. A new pod, however, fits only into capacity that is really free after the evictions.
         self.capacity = np.maximum(model.free, 0) + released
         self.copies = self._fitting(np.maximum(model.free + released, 0))
-        self.occupancy = {ceiling: self._occupancy(ceiling) for ceiling in ceilings}
+        self.ceilings = ceilings
+        self._minimum_ranges = {ceiling: self._minimum_range(ceiling) for ceiling in ceilings}
         # By pod: the ceilings that it carries, and those that count it. A class is listed by its first pod.
         self._carried: dict[int, list[Ceiling]] = defaultdict(list)
         self._counting: dict[int, list[Ceiling]] = defaultdict(list)
@@ -124,45 +123,52 @@ class PlacementLimits:
 
         The number is negative if a domain is already above the ceiling.
         """
-        occupancy = self.occupancy[ceiling]
-        return ceiling.limit + occupancy.max_minimum - occupancy.staying
+        staying = [pod for pod in ceiling.running if not self.is_victim[pod]]
+        _, max_minimum = self._minimum_ranges[ceiling]
+        return ceiling.limit + max_minimum - self._by_domain(ceiling, staying)
+
+    def occupancy(self, ceiling: Ceiling) -> Occupancy:
+        """Count a ceiling's running pods. This is not stored, because its domains may be all the nodes."""
+        return Occupancy(*self._minimum_ranges[ceiling], self._by_domain(ceiling, ceiling.running))
+
+    def _by_domain(self, ceiling: Ceiling, running_pods: list[int]) -> Ints:
+        return ceiling.by_domain(self._model.initial_nodes[running_pods])
 
     def _fitting(self, free: Ints) -> Ints:
         """Return how many pods of each class fit on each node by capacity and static filters alone."""
         model = self._model
-        copies = np.zeros(model.masks.shape, dtype=np.int64)
-        fitting: dict[bytes, Ints] = {}
+        max_size = int(model.sizes.max(initial=1))
+        copies: Ints = np.zeros((len(model.classes), len(free)), dtype=np.min_scalar_type(-max_size - 1))
         by_dimension = free.T.copy()
-        for cls, demand in enumerate(model.demand):
-            if (key := demand.tobytes()) not in fitting:
-                fitting[key] = (by_dimension[demand > 0] // demand[demand > 0, None]).min(
-                    axis=0, initial=2**31
-                )
+        for cls, (demand, size) in enumerate(zip(model.demand.tolist(), model.sizes.tolist(), strict=True)):
             constraints = hard_constraints(model.cluster, model.classes[cls][0])
-            has_topology_keys = nodes_with_keys(model.cluster, constraints)
-            copies[cls] = np.minimum(fitting[key], model.sizes[cls]) * (model.masks[cls] & has_topology_keys)
+            fitting = model.masks[cls] & nodes_with_keys(model.cluster, constraints)
+            if size > 1:
+                fitting = fitting * size
+            for available, amount in zip(by_dimension, demand, strict=True):
+                if amount > 0:  # for a single pod, a comparison is several times faster
+                    fitting = np.minimum(fitting, available // amount if size > 1 else available >= amount)
             if assumed := model.assumed_limits:  # equivalent pods share one array
                 distinct = {id(assumed[pod]): assumed[pod] for pod in model.classes[cls]}
-                copies[cls] = np.minimum(copies[cls], sum(distinct.values()))
+                fitting = np.minimum(fitting, sum(distinct.values()))
+            copies[cls] = fitting
         return copies
 
-    def _occupancy(self, ceiling: Ceiling) -> Occupancy:
-        """Count a ceiling's running pods, and bound its minimum.
+    def _minimum_range(self, ceiling: Ceiling) -> tuple[int, int]:
+        """Return a ceiling's `Occupancy.initial_minimum` and `max_minimum`.
 
         Victims count toward the minimum, because they may be evicted after the last binding. The minimum
         rises most if new pods fill the domains with the lowest counts first.
         """
-        model, pods = self._model, np.array(ceiling.running, dtype=np.int64)
-        running = ceiling.by_domain(model.initial_nodes[pods])
-        staying = ceiling.by_domain(model.initial_nodes[pods[~self.is_victim[pods]]])
         # `raising_classes` are the pending classes that count toward the minimum. It is None if the minimum
         # is always 0: for anti-affinity, and for topology spread with fewer domains than minDomains.
         if ceiling.raising_classes is None:
-            return Occupancy(initial_minimum=0, max_minimum=0, running=running, staying=staying)
+            return 0, 0
+        model, running = self._model, self._by_domain(ceiling, ceiling.running)
         exists = ceiling.existing_domains()
         max_counts = running.copy()  # each domain's count if it got every such pod that it can hold
         for cls in ceiling.raising_classes:
-            has_feasible_node = ceiling.by_domain(np.flatnonzero(self.copies[cls])) > 0
+            has_feasible_node = ceiling.by_domain(np.flatnonzero(self.copies[cls] > 0)) > 0
             max_counts[has_feasible_node] += model.sizes[cls]
         # A carrier is filtered before it is bound, so it does not count itself.
         max_earlier_pods = model.sizes[ceiling.raising_classes].sum()  # placed before the last carrier
@@ -173,16 +179,16 @@ class PlacementLimits:
         sorted_counts = np.sort(running[exists])
         means = (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
         max_minimum = min(means.min(), max_counts[exists].min())
-        return Occupancy(int(sorted_counts[0]), int(max_minimum), running, staying)
+        return int(sorted_counts[0]), int(max_minimum)
 
     def _apply_ceiling(self, ceiling: Ceiling) -> None:
         """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
         classes, counted = self._model.classes, set(ceiling.counted)
-        spare, inside = self.spare(ceiling)[ceiling.domain], ceiling.domain >= 0
+        spare, inside = self.spare(ceiling).take(ceiling.domain), ceiling.domain >= 0
         for cls in ceiling.carriers:
             copies = self.copies[cls]
             if cls in counted:  # each pod uses up one of the domain's spare places
-                self.copies[cls] = np.where(inside, np.clip(spare, 0, copies), copies)
+                np.copyto(copies, np.minimum(np.maximum(spare, 0), copies), "same_kind", where=inside)
             else:  # any number fits, unless the domain is above the ceiling already
                 self.copies[cls, inside & (spare < 0)] = 0
             self._carried[classes[cls][0]].append(ceiling)

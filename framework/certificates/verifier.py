@@ -85,7 +85,7 @@ class NodeVerifier:
         return other
 
     def max_copies(self) -> Ints:
-        """Return the most pods of each class on each node, in any plan; int64[K, N]."""
+        """Return the most pods of each class on each node, in any plan; int[K, N]."""
         victims = np.flatnonzero(self.model.evictable)
         return PlacementLimits(self.model, self.ceilings, self.affinities, victims, checkpoint).copies
 

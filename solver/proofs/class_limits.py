@@ -34,7 +34,7 @@ def refuted_limit(problem: Problem, verifier: NodeVerifier) -> str:
     state = problem.state.copy()
     apply_moves(cluster, state, (Leave(pod) for victims in problem.victims for pod in victims.pods))
     for cls in problem.classes:
-        is_suspect = np.minimum(copies[verifier.model.class_of[cls.pod]], cls.size) > cls.limit
+        is_suspect = np.minimum(copies[verifier.model.class_of[cls.pod]], np.int64(cls.size)) > cls.limit
         is_suspect &= framework_for(cluster, cls.pod).static_mask(cls.pod) & ~_has_own_limit(problem, cls)
         for node in np.flatnonzero(is_suspect)[:_NODES_PER_CLASS].tolist():
             if _all_fit(state, pods := cls.pods[: cls.limit[node] + 1], node):

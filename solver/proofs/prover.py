@@ -12,6 +12,8 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, NamedTuple
 
+import numpy as np
+
 from ...framework.certificates.claims import InsufficientMultipliers, InvalidCertificate
 from ...framework.certificates.verifier import NodeVerifier
 from ..deadline import OutOfTime
@@ -28,10 +30,14 @@ if TYPE_CHECKING:
     from ...models.certificate import Certificate
     from ...models.plan import Tier
     from ..deadline import Deadline
+    from ..node_relaxation.master import DualBound
     from ..node_relaxation.relaxation import NodeRelaxation
 
 # Converts the verifier's work into the units of a search's work limit.
 _UNITS_PER_WORK: Final = 2e-7
+# The least time to build and search the verifier's knapsacks, for each item. An item takes some 60 bytes,
+# so an attempt that cannot finish would fill the memory until its deadline.
+_SECONDS_PER_ITEM: Final = 5e-7
 # Rounding can explain a difference between the two bounds up to this share of the sum of all pods' prices.
 _TOLERANCE: Final = 1e-6
 
@@ -50,6 +56,14 @@ def costs_in(relaxation: NodeRelaxation, tier: Tier, above: Sequence[Tier]) -> l
     """Return the values of the tiers `above`, and then the bound of `tier`, as the relaxation's costs."""
     values = (*(other.value for other in above), tier.bound or 0)
     return [relaxation.model.costs.cost_of_value(t, value) for t, value in enumerate(values, start=1)]
+
+
+def _knapsack_items(relaxation: NodeRelaxation, dual_bound: DualBound) -> int:
+    """Estimate the items of the verifier's knapsacks: a class with a positive price is one on each node."""
+    program = relaxation.program
+    priced = dual_bound.prices[program.first_class_row : program.first_capacity_row] > 0
+    nodes_by_region = np.einsum("rt,t->r", program.allowed, np.diff(program.nodes_by_type.start))
+    return int(nodes_by_region[program.region[priced]].sum())
 
 
 class Prover:
@@ -82,6 +96,8 @@ class Prover:
             if target > relaxation.program.unavoidable_cost[len(given) + 1]:
                 dual_bound = relaxation.best_dual_bound(given)
                 if dual_bound is None or dual_bound.bound(given) < target:
+                    return UNDECIDED
+                if _SECONDS_PER_ITEM * _knapsack_items(relaxation, dual_bound) > deadline.remaining:
                     return UNDECIDED
                 translator = PriceTranslator(relaxation.model, relaxation.program, self._verifier)
                 multipliers = translator.multipliers(dual_bound.prices, given)

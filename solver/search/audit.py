@@ -45,8 +45,8 @@ _VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
 # The seconds to build the verifier's rows, which cannot be interrupted: for each pod, and for each pair of a
 # pending class and a node.
-_SECONDS_PER_POD: Final = 3e-5
-_SECONDS_PER_PAIR: Final = 5e-8
+_SECONDS_PER_POD: Final = 1.5e-5
+_SECONDS_PER_PAIR: Final = 2.5e-8
 # These bounds come from the model that would give the second opinion.
 _UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT})
 
@@ -105,7 +105,10 @@ class Audit:
             if state.interrupted or costs in self._challenged or not _is_in_doubt(state, tier):
                 continue
             is_final = is_last or not any(state.gaps()[:tier])
-            is_affordable = is_final or self.seconds > self._reserved_seconds
+            # On a large round, the verifier waits until it can run beside the output.
+            is_affordable = (
+                is_final or self.seconds > self._reserved_seconds
+            ) and self._verifier_seconds <= _SEARCHING_SHARE * self.seconds
             if is_affordable and costs not in self._verified and self.relaxation is not None:
                 self._verified.add(costs)
                 share = _VERIFYING_SHARE if is_final else _PROVISIONAL_SHARE

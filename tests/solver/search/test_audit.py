@@ -106,12 +106,21 @@ def test_a_stopped_verification_resumes_without_rebuilding_its_knapsacks(monkeyp
     assert work == []
 
 
+def test_verifier_does_not_start_on_more_knapsack_items_than_it_has_time_for(monkeypatch):
+    assert ks.solve(CROWDED, work_limit=5).plan.certificates
+    monkeypatch.setattr(prover, "_SECONDS_PER_ITEM", 100)
+    monkeypatch.setattr(prover, "PriceTranslator", None)  # it would be the first step
+    plan = ks.solve(CROWDED, work_limit=5).plan
+    assert first_tier(plan) == (5, 5)
+    assert not plan.notes
+
+
 def test_verifier_is_not_built_if_its_table_of_classes_and_nodes_takes_too_long():
     nodes = [ks.node(f"n{k}") for k in range(1000)]
     equal_pods = ks.pod("p").req(cpu="1").times(1000)
     distinct_pods = [ks.pod(f"p{k}").req(cpu=f"{k + 1}m") for k in range(1000)]
     audits = (
-        Audit(build_cluster(ks.cluster(nodes, pods).snapshot), SolveOptions(time_limit=0.5))
+        Audit(build_cluster(ks.cluster(nodes, pods).snapshot), SolveOptions(time_limit=0.25))
         for pods in (equal_pods, distinct_pods)
     )
     assert [audit.has_time for audit in audits] == [True, False]
