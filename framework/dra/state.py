@@ -29,16 +29,10 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 _NOTHING: Final[Amounts] = {}
-# The dictionaries of a `ClaimState`. Their values are never changed in place, so shallow copies suffice.
-_DICT_ATTRIBUTES: Final = (
-    "_added_by_pod",
-    "allocations",
-    "reserved",
-    "_claims_of",
-    "_exclusive",
-    "_shares",
-    "_consumed",
-)
+# The dictionaries of a `ClaimState`, in two groups. Their values are never changed in place, so shallow
+# copies suffice.
+_CLAIM_TABLES: Final = ("_added_by_pod", "allocations", "reserved", "_claims_of")
+_USAGE_TABLES: Final = ("_exclusive", "_shares", "_consumed")
 _stamps = count(1)  # shared by all states, so that diverging copies never reuse a version
 
 
@@ -65,6 +59,7 @@ class ClaimState:
         "_consumed",
         "_exclusive",
         "_index",
+        "_shared_tables",
         "_shares",
         "allocations",
         "left_over",
@@ -74,6 +69,7 @@ class ClaimState:
 
     def __init__(self, index: DeviceIndex) -> None:
         self._index = index
+        self._shared_tables: tuple[tuple[str, ...], ...] = ()  # the groups that a copy may still use
         self.allocations: dict[str, Allocation] = {}
         self.reserved: dict[str, frozenset[Consumer]] = {}
         self.pool_versions: Ints = np.zeros(index.inventory.n_pools + 1, dtype=np.int64)
@@ -109,6 +105,7 @@ class ClaimState:
         allocations : mapping
             Claim key to allocation, for those of the pod's claims that are not allocated yet.
         """
+        self._before_change(_CLAIM_TABLES)
         for key, allocation in allocations.items():
             self._allocate(key, allocation)
         new = [
@@ -122,6 +119,7 @@ class ClaimState:
 
     def remove(self, i: int) -> None:
         """Release the claims of pod i, and deallocate those without another consumer."""
+        self._before_change(_CLAIM_TABLES)
         for key in self._claims_of.get(i, ()):
             self._release(key, i)
             if key not in self.reserved:
@@ -130,6 +128,7 @@ class ClaimState:
 
     def take_back(self, i: int) -> None:
         """Undo `place` for pod i. Several placements must be undone in reverse order."""
+        self._before_change(_CLAIM_TABLES)
         allocated, reserved = self._added_by_pod.pop(i, ((), ()))
         for key, consumer in reserved:
             self._release(key, consumer)
@@ -138,10 +137,12 @@ class ClaimState:
 
     def allocate(self, key: str, allocation: Allocation) -> None:
         """Allocate devices to a claim without reserving it."""
+        self._before_change(_CLAIM_TABLES)
         self._allocate(key, allocation)
 
     def deallocate(self, key: str) -> None:
         """Free the devices of a claim, if it has any, and clear its reservations."""
+        self._before_change(_CLAIM_TABLES)
         for consumer in self.reserved.get(key, ()):
             self._release(key, consumer)
         self._free(key)
@@ -183,10 +184,9 @@ class ClaimState:
         return tuple(sorted(self.allocations.items())), tuple(sorted(self.reserved.items()))
 
     def copy(self) -> "ClaimState":
-        """Return an independent copy."""
+        """Return an independent copy. Most copies never change, so each copies a table when it first does."""
+        self._shared_tables = _CLAIM_TABLES, _USAGE_TABLES
         other = copy(self)
-        for name in _DICT_ATTRIBUTES:
-            setattr(other, name, getattr(self, name).copy())  # unlike `dict()`, fast after deletions too
         other.pool_versions = self.pool_versions.copy()
         return other
 
@@ -214,6 +214,12 @@ class ClaimState:
 
     # -- details --
 
+    def _before_change(self, tables: tuple[str, ...]) -> None:
+        if tables in self._shared_tables:
+            self._shared_tables = tuple(group for group in self._shared_tables if group != tables)
+            for name in tables:
+                setattr(self, name, getattr(self, name).copy())  # unlike `dict()`, fast after deletions too
+
     def _allocate(self, key: str, allocation: Allocation) -> None:
         self.allocations[key] = allocation
         for result in allocation.results:
@@ -229,6 +235,7 @@ class ClaimState:
         """Count a device as allocated (`sign` 1) or freed (-1), and give its pool a new version."""
         if result.admin:
             return
+        self._before_change(_USAGE_TABLES)
         inventory = self._index.inventory
         identity = inventory.identify(result.id)
         pool = inventory.pool_of[identity]

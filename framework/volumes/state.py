@@ -34,13 +34,23 @@ class VolumeState:
     assumed : AssumedBindings
     """
 
-    __slots__ = ("_bindings_of", "_cluster", "assumed", "attached", "counts", "disks", "users")
+    __slots__ = (
+        "_bindings_of",
+        "_cluster",
+        "_shares_attached",
+        "assumed",
+        "attached",
+        "counts",
+        "disks",
+        "users",
+    )
 
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
         self.users: dict[str, int] = {}
         self.disks: dict[int, int] = {}
         self.attached: dict[tuple[str, str], dict[int, int]] = {}
+        self._shares_attached = False  # with a copy
         attachments = attachments_of(cluster)
         self.counts: dict[str, Ints] = {
             driver: attachments.already_held(driver) for driver in attachments.limits
@@ -111,7 +121,8 @@ class VolumeState:
         other = type(self)(self._cluster)
         other.users = dict(self.users)
         other.disks = dict(self.disks)
-        other.attached = {key: dict(nodes) for key, nodes in self.attached.items()}
+        other.attached = self.attached  # the largest table, which `_own_attached` copies if it must
+        other._shares_attached = self._shares_attached = True  # noqa: SLF001
         other.counts = {driver: counts.copy() for driver, counts in self.counts.items()}
         other.assumed = self.assumed.copy()
         other._bindings_of = dict(self._bindings_of)  # noqa: SLF001 (another of this class)
@@ -156,11 +167,18 @@ class VolumeState:
         assumed.provisioning_node_by_claim.update(dict.fromkeys(applied.provisioned, n))
         self._bindings_of[i] = applied
 
+    def _own_attached(self) -> dict[tuple[str, str], dict[int, int]]:
+        """Return `attached` for a change."""
+        if self._shares_attached:
+            self.attached = {key: dict(nodes) for key, nodes in self.attached.items()}
+            self._shares_attached = False
+        return self.attached
+
     def _attach(self, volume: Attached, n: int) -> None:
         attachments = attachments_of(self._cluster)
         if not attachments.counts_on(volume.plugin, n):
             return
-        nodes = self.attached.setdefault(volume.identity, {})
+        nodes = self._own_attached().setdefault(volume.identity, {})
         nodes[n] = nodes.get(n, 0) + 1
         if nodes[n] == 1 and not attachments.has_attachment_on(volume, n):
             self.counts[volume.driver][n] += 1
@@ -169,7 +187,7 @@ class VolumeState:
         attachments = attachments_of(self._cluster)
         if not attachments.counts_on(volume.plugin, n):
             return
-        nodes = self.attached[volume.identity]
+        nodes = self._own_attached()[volume.identity]
         nodes[n] -= 1
         if not nodes[n]:
             del nodes[n]

@@ -133,6 +133,11 @@ def test_claim_state_copy_is_independent():
     later = r.state.copy()
     r.state.remove(r.pod("p"))
     assert set(later.claims.allocations) == {"default/c"}
+    assert [any(map(state.claims.in_use, range(2))) for state in (other, later, r.state)] == [
+        False,
+        True,
+        False,
+    ]
 
 
 def test_equal_uids_are_one_consumer():
