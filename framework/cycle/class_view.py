@@ -51,6 +51,8 @@ _INFEASIBLE: Final = np.iinfo(np.int64).min
 _MAX_SINGLE_NODES: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
 
+_MAX_FORKS: Final = 3
+"""Up to this many nodes, trying whether each passes is faster than filtering them with arrays."""
 
 _MIN_VIEWS: Final = 8
 """This many views are kept even if they exceed the memory limit."""
@@ -304,10 +306,17 @@ class ClassView:
 
     def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
         """Run the local filters, and the local scorers on the nodes that pass."""
+        i, filters = cycle_state.pod, _local_filters(cycle_state)
+        if len(nodes) <= _MAX_FORKS and all(
+            not plugin.check(plugin.fork(data, state, i, n))
+            for plugin, data in filters
+            for n in nodes.tolist()
+        ):
+            return nodes >= 0, self._points(cycle_state, state, nodes)
         points = np.zeros(len(nodes), dtype=np.int64)
         passes = points == 0
-        for plugin, data in _local_filters(cycle_state):
-            passes &= plugin.filter_nodes(data, state, cycle_state.pod, nodes) == 0
+        for plugin, data in filters:
+            passes &= plugin.filter_nodes(data, state, i, nodes) == 0
         points[passes] = self._points(cycle_state, state, nodes[passes])
         return passes, points
 

@@ -232,7 +232,7 @@ def _choose_by_view(
     passed = framework.feasible_mask(view, state, i, cycle.considered_nodes)
     if ranks_are_final:
         return view.best(passed)
-    nodes = np.flatnonzero(passed)
+    nodes = passed.nonzero()[0]
     if not len(nodes):
         return None
     totals = framework.totals(view, state, i, nodes) if len(nodes) > 1 else None
@@ -284,7 +284,7 @@ def _bind(framework: "Framework", state: "State", cycle: Cycle, n: int) -> None:
 
 def _select_host(cluster: "Cluster", nodes: Ints, totals: Ints | None) -> int:
     """Return the node with the highest total, the smallest name among equals."""
-    best = nodes if totals is None else nodes[totals == totals.max()]
+    best = nodes if totals is None else nodes.compress(totals == totals[totals.argmax()])
     return int(best[cluster.name_ranks[best].argmin()])
 
 

@@ -157,8 +157,8 @@ class FilterResult:
         """Return the nodes that a plugin rejected, in input order."""
         if self.cycle_state.rejected is not None:
             return list(range(len(self.passed))) if self.cycle_state.rejected.plugin == name else []
-        masks = (nodes for run, nodes in self._rejections if run.plugin.name == name)
-        return sorted(n for nodes in masks for n in nodes.nonzero()[0].tolist())
+        masks = [nodes for run, nodes in self._rejections if run.plugin.name == name]
+        return np.flatnonzero(np.any(masks, axis=0)).tolist()
 
     def error(self, within: Bools | None = None) -> str:
         """Return the message of the first node in `within` on which a plugin failed; empty if none did."""

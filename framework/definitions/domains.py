@@ -111,6 +111,11 @@ class Domains:
         padded[-1] = missing
         return padded.take(self._bins)
 
+    def at(self, nodes: Ints, per_domain: Ints) -> Ints:
+        """Return `to_nodes` for some nodes only."""
+        values: Ints = (per_domain if self.covers_all_nodes else np.append(per_domain, 0))[self._bins[nodes]]
+        return values
+
     def nodes_of(self, chosen: tuple[bool, ...]) -> Bools:
         """Return the cached mask (bool[N]) of the nodes whose domain is true in `chosen`."""
         mask = self._masks.get(chosen)

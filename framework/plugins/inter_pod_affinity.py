@@ -324,12 +324,12 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         """Sum the weights in the node's domains; the result may be negative."""
         total: Ints = np.zeros(len(nodes), dtype=np.int64)
         for key, weights in data.per_key.items():
-            total += self.cluster.domains(key).to_nodes(weights)[nodes]
+            total += self.cluster.domains(key).at(nodes, weights)
         return total
 
     def normalize(self, data: _Preference, scores: Ints) -> Ints:
         """Stretch from the lowest to the highest: trunc(100 * ((score - min) / (max - min)))."""
-        lowest, highest = int(scores.min()), int(scores.max())
+        lowest, highest = scores.item(scores.argmin()), scores.item(scores.argmax())
         if highest == lowest:
             return np.zeros_like(scores)
         shares = (scores - lowest).astype(np.float64) / float(highest - lowest)

@@ -99,9 +99,9 @@ class _SoftRule:
 
 @dataclass(slots=True, eq=False)
 class _SoftRules:
-    """The soft constraints of one class; only nodes in `has_keys` get a score."""
+    """The soft constraints of one class; only nodes in `has_keys` get a score, or all if that is None."""
 
-    has_keys: Bools
+    has_keys: Bools | None
     rules: list[_SoftRule]
 
 
@@ -131,7 +131,7 @@ class _Count:
     def verdicts_after(self, nodes: Ints, deltas: Ints) -> Verdicts:
         """Filter some nodes after their domains' counts have changed by `deltas`; uint8[len(nodes)]."""
         rule, domain_ids = self.rule, self.rule.domains.ids[nodes]
-        matching = rule.domains.to_nodes(self.counts)[nodes] + deltas
+        matching = rule.domains.at(nodes, self.counts) + deltas
         minimum: Ints | int = 0
         if not rule.below_min_domains:
             # After a change, the minimum is the node's own count or the smallest of the other domains.
@@ -158,9 +158,9 @@ class _Fork:
 
 
 class _SoftCount(NamedTuple):
-    """A soft constraint on the feasible nodes: which have its key, and their domains' matching pods."""
+    """A soft constraint on the feasible nodes: which have its key (None: all), and their domains' pods."""
 
-    has_key: Bools
+    has_key: Bools | None
     matching: Ints
     weight: float
     max_skew: int
@@ -170,7 +170,7 @@ class _SoftCount(NamedTuple):
 class _Preference:
     """PreScore's data on the feasible nodes, of which those in `ignored` lack a required key and score 0."""
 
-    ignored: Bools
+    ignored: Bools | None
     counts: list[_SoftCount]
 
 
@@ -335,36 +335,38 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         soft = self._soft_rules(i)
         if soft is None:
             return None
-        has_keys = soft.has_keys[nodes]
-        scored = nodes[has_keys]
+        ignored = None if soft.has_keys is None else ~soft.has_keys[nodes]
+        scored = nodes if ignored is None else nodes[~ignored]
         counts: list[_SoftCount] = []
         for rule in soft.rules:
             n_domains = len(scored) if rule.bins is None else rule.domains.count(scored)
             # Upstream's weight: more domains mean smaller counts, and adding 2 keeps the logarithm positive.
             weight = math.log(n_domains + 2)
-            counts.append(
-                _SoftCount(rule.domains.present[nodes], _counted(rule, state, nodes), weight, rule.max_skew)
-            )
-        return _Preference(~has_keys, counts)
+            has_key = None if rule.domains.covers_all_nodes else rule.domains.present[nodes]
+            counts.append(_SoftCount(has_key, _counted(rule, state, nodes), weight, rule.max_skew))
+        return _Preference(ignored, counts)
 
     def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
         """Return the rounded sum over constraints of count * ln(domains + 2) + maxSkew - 1."""
         total = np.zeros(len(nodes), dtype=np.float64)
         for has_key, matching, weight, max_skew in data.counts:
-            total += np.where(has_key & ~data.ignored, matching * weight + float(max_skew - 1), 0.0)
+            scores = matching * weight + float(max_skew - 1)
+            total += scores if has_key is None else scores * has_key
+        if data.ignored is not None:
+            total[data.ignored] = 0
         return _round(total)
 
     def normalize(self, data: _Preference, scores: Ints) -> Ints:
         """Invert the scores: 100 * (max + min - score) / max; ignored nodes get 0."""
-        scored = scores[~data.ignored]
+        scored = scores if data.ignored is None else scores[~data.ignored]
         if not scored.size:
             return np.zeros_like(scores)
-        highest, lowest = int(scored.max()), int(scored.min())
+        highest, lowest = scored.item(scored.argmax()), scored.item(scored.argmin())
         if highest <= 0:
             inverted = np.full_like(scores, MAX_NODE_SCORE)
         else:
             inverted = MAX_NODE_SCORE * (highest + lowest - scores) // highest
-        return np.where(data.ignored, 0, inverted)
+        return inverted if data.ignored is None else np.where(data.ignored, 0, inverted)
 
 
 def _make_rule(cluster: "Cluster", i: int, constraint: spread.SpreadConstraint) -> _Rule:
@@ -402,7 +404,7 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
                 cluster, domains, spread.counted_nodes(cluster, i, constraint, has_keys)
             ).bins
         rules.append(_SoftRule(domains, bins, spread.count_matcher(cluster, constraint), constraint.max_skew))
-    return _SoftRules(has_keys, rules)
+    return _SoftRules(None if np.count_nonzero(has_keys) == len(has_keys) else has_keys, rules)
 
 
 def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:
@@ -411,7 +413,7 @@ def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:
         return np.zeros(len(nodes), dtype=np.int64)
     if rule.bins is None:
         return state.counts(rule.matcher, alive=True)[nodes]
-    return rule.domains.to_nodes(state.tally(rule.matcher, rule.bins, alive=True))[nodes]
+    return rule.domains.at(nodes, state.tally(rule.matcher, rule.bins, alive=True))
 
 
 def _count(rule: _Rule, state: "State") -> _Count:
@@ -428,8 +430,8 @@ def _count(rule: _Rule, state: "State") -> _Count:
 
 def _round(values: NDArray[np.float64]) -> Ints:
     """Round halves up, as Go's math.Round does for numbers that are not negative."""
-    floor = np.floor(values)
-    return (floor + (values - floor >= 0.5)).astype(np.int64)
+    floor = values.astype(np.int64)
+    return floor + (values - floor >= 0.5)
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, domains, eligible: (domains.key, id(eligible)))
