@@ -10,7 +10,7 @@ A *victim class* holds the running pods of one node whose eviction costs and fre
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
+from functools import partial, reduce
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -36,6 +36,7 @@ from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
 from .device_problem import may_merge
 from .devices.build import device_problem
+from .family import no_limit
 from .node_limits import NodeLimitsPool
 from .problem import PodClass, Problem, VictimClass, by_node
 
@@ -204,7 +205,7 @@ def _pod_class(
     limits = pool.of_mask(static_mask, len(pods))
     pod_class = with_limit(mask=limits.mask, limit=limits)
     for family in ENCODERS:
-        if (limit := family.limit(problem, pod_class)) is not None:
+        if family.limit is not no_limit and (limit := family.limit(problem, pod_class)) is not None:
             limits = pool.lowered(limits, limit)
             pod_class = with_limit(mask=limits.mask, limit=limits)
     return pod_class
@@ -214,21 +215,22 @@ def _preemptor_reach(
     cluster: Cluster, pods_by_key: dict[Hashable, list[int]], static_masks: dict[Hashable, Bools]
 ) -> _PreemptorReach:
     """Return which running pods the pending pods could preempt. Both dictionaries are by class key."""
-    nodes_by_priority: dict[int, Bools] = {}
+    masks_by_priority: dict[int, dict[int, Bools]] = {}  # classes share their masks
     queue_classes: set[str] = set()
     queue_limited = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for key, pods in pods_by_key.items():
         info, mask = cluster.pods[pods[0]], static_masks[key]
         queueing = info.pod.spec.queueing or UNQUEUED
-        if mask.any():
+        if queueing.preempts and mask.any():
             queue_classes.update(queueing.preempts)
         if info.preempts:
             priority = min(info.priority, queueing.evicts_below)
-            nodes_by_priority[priority] = nodes_by_priority.get(priority, mask) | mask
+            masks_by_priority.setdefault(priority, {})[id(mask)] = mask
             if priority < info.priority:
                 queue_limited |= mask
     evicts_below = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
-    for priority, nodes in nodes_by_priority.items():
+    for priority, masks in masks_by_priority.items():
+        nodes = reduce(np.logical_or, masks.values())
         evicts_below[nodes] = np.maximum(evicts_below[nodes], priority)
     return _PreemptorReach(evicts_below, queue_limited, queue_classes)
 

@@ -116,7 +116,7 @@ def limit(problem: Problem, cls: PodClass) -> Ints | Bools | None:
             fitting = free >= request if is_single else free // request
             if r in cls.served_by_devices:  # no limit on the nodes where DRA devices provide the resource
                 fitting = np.where(cls.served_by_devices[r], max_pods, fitting)
-            max_pods = np.minimum(max_pods, fitting)
+            max_pods = max_pods & fitting if is_single else np.minimum(max_pods, fitting)
     return max_pods
 
 

@@ -146,8 +146,12 @@ class PlacementLimits:
             if size > 1:
                 fitting = fitting * size
             for available, amount in zip(by_dimension, demand, strict=True):
-                if amount > 0:  # for a single pod, a comparison is several times faster
-                    fitting = np.minimum(fitting, available // amount if size > 1 else available >= amount)
+                if amount > 0:  # for a single pod, masks are several times faster
+                    fitting = (
+                        np.minimum(fitting, available // amount)
+                        if size > 1
+                        else fitting & (available >= amount)
+                    )
             if assumed := model.assumed_limits:  # equivalent pods share one array
                 distinct = {id(assumed[pod]): assumed[pod] for pod in model.classes[cls]}
                 fitting = np.minimum(fitting, sum(distinct.values()))

@@ -199,7 +199,8 @@ class PriceTranslator:
     def _nodes_in(self, label: RowLabel, domain: int) -> list[int]:
         """Return the nodes of one domain of a label's topology key, by the solver's number of the domain."""
         domain_of_node = self._model.keys.domains[label.key]
-        return [int(node) for node in np.flatnonzero(domain_of_node == domain)]
+        nodes: list[int] = np.flatnonzero(domain_of_node == domain).tolist()
+        return nodes
 
     def _by_domain(self, label: RowLabel, prices: FloatVector) -> FloatVector:
         """Return the prices of a label's rows, one for each topology domain."""
@@ -247,5 +248,5 @@ class PriceTranslator:
         domains = self._cluster.domains(constraint.topology_key)
         for domain in np.flatnonzero(prices).tolist():
             # The solver and the cluster number their domains differently, so look the name up by a node.
-            node = min(self._nodes_in(label, domain), default=0)
+            node = (self._model.keys.domains[label.key] == domain).argmax()
             yield f"{label.kind}[{name},domain={domains.values[domains.ids[node]]}]", prices[domain]

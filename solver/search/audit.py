@@ -45,8 +45,8 @@ _VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
 # The seconds to build the verifier's rows, which cannot be interrupted: for each pod, and for each pair of a
 # pending class and a node.
-_SECONDS_PER_POD: Final = 1.5e-5
-_SECONDS_PER_PAIR: Final = 2.5e-8
+_SECONDS_PER_POD: Final = 2e-5
+_SECONDS_PER_PAIR: Final = 3e-8
 # These bounds come from the model that would give the second opinion.
 _UNCHALLENGED: Final = frozenset({Source.COUNTING, Source.FEASIBLE_NODES, Source.CP_SAT})
 
