@@ -31,6 +31,11 @@ class NodeLimits:
         return self.compact.astype(np.int64)
 
 
+def total_of(limit: NodeLimits | Ints) -> int:
+    """Return the sum of some bounds, without computing their `values`."""
+    return int((limit.compact if isinstance(limit, NodeLimits) else limit).sum())
+
+
 class NodeLimitsPool:
     """Creates `NodeLimits`, and equal ones only once."""
 

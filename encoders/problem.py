@@ -18,7 +18,7 @@ import numpy as np
 from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
 from ..models.released_names import with_released_names
-from .node_limits import LimitField
+from .node_limits import LimitField, total_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
@@ -85,10 +85,7 @@ class PodClass:
     @property
     def placeable(self) -> int:
         """An upper bound on its placed pods, even without any other pending pod."""
-        # One pod on each node of the mask usually suffices, and `limit` is only computed on demand.
-        return (
-            self.size if np.count_nonzero(self.mask) >= self.size else min(self.size, int(self.limit.sum()))
-        )
+        return min(self.size, total_of(vars(self)["limit"]))
 
 
 @with_released_names

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...models.extensions import ACTIVE
+from ..dra.extended import device_backed_resources
 from ..plugins import Scope
 from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import inputs_of
@@ -23,7 +24,11 @@ def is_hopeless(framework: "Framework", state: "State", i: int, pdb_tracker: "Pd
     """Whether pod i's cycle is certain to fail and to change nothing. False leaves that open."""
     cluster = framework.cluster
     # PostFilter may deallocate a claim, and a failure may withdraw a nomination.
-    if cluster.pods[i].pod.spec.resource_claims or i in state.nominated:
+    if (
+        cluster.pods[i].pod.spec.resource_claims
+        or device_backed_resources(cluster, i)
+        or i in state.nominated
+    ):
         return False
     if ACTIVE:
         return False

@@ -34,10 +34,10 @@ READ_ONLY_NODE_RULES: Final = frozenset(
 
 
 def node_rules_key(cluster: "Cluster", i: int) -> int:
-    """Return a number that is equal for pods with equal node rules. With an extension, classes stay apart."""
+    """Return the number of the first class with equal node rules. With an extension, classes stay apart."""
     numbers, claimless_class = _numbers(cluster), cluster.pods[i].cls_ignoring_claims
     if (number := numbers.get(claimless_class)) is None:
-        number = len(numbers)
+        number = claimless_class
         if not ACTIVE and uses_of(cluster).of(i) is NOTHING:
             number = numbers.setdefault(_rules(cluster, i), number)
         numbers[claimless_class] = number
