@@ -1,10 +1,14 @@
 """The progress interface that every long-running step reports to."""
 
+import threading
 from collections.abc import Callable
 from typing import Final, Protocol
 
 BACKGROUND_WORK: Final[dict[str, Callable[[], bool]]] = {}
 """Work of this process that belongs to no step, by its description, with a test of whether it is running."""
+
+URGENT_REMARK: Final = threading.Event()
+"""Set while `BACKGROUND_WORK` has a remark that should not wait for the first progress line."""
 
 
 class ProgressListener(Protocol):

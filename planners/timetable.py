@@ -46,6 +46,7 @@ class PlannerTimetable:
         self.end = Deadline(self.start + time_limit)
         self.indexing_seconds = self.output_seconds = 0.0
         self._omitted: dict[str, None] = {}
+        self._advice = ""
         self._notice = ShortLimitNotice()
 
     def __enter__(self) -> PlannerTimetable:
@@ -71,6 +72,7 @@ class PlannerTimetable:
         needed_seconds = self.elapsed + first_plan_seconds + output_seconds
         if needed_seconds > max(self.time_limit, LATE_SECONDS) and not is_metering():
             self._notice.show(needed_seconds)
+            self._advice = f"; raise it to {sufficient_limit(needed_seconds)} s"
 
     def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
         """Run an optional step that takes about some seconds; None if it does not end before a deadline."""
@@ -89,9 +91,11 @@ class PlannerTimetable:
     def notes(self) -> tuple[str, ...]:
         """Return the notes on omitted steps, and on a time limit that was clearly exceeded."""
         notes = []
+        is_late = clearly_exceeds(self.elapsed, self.time_limit) and not is_metering()
         if self._omitted:
-            notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}")
-        if clearly_exceeds(self.elapsed, self.time_limit) and not is_metering():
+            advice = "" if is_late else self._advice
+            notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}{advice}")
+        if is_late:
             notes.append(
                 f"the time limit of {self.time_limit:g} s was exceeded by steps that always finish, such as "
                 f"indexing and the replay; raise it to {sufficient_limit(self.elapsed)} s"

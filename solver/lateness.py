@@ -7,7 +7,7 @@ from collections import defaultdict
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
-from ..models.progress import BACKGROUND_WORK
+from ..models.progress import BACKGROUND_WORK, URGENT_REMARK
 from .deadline import peek_clock
 
 if TYPE_CHECKING:
@@ -45,10 +45,12 @@ class ShortLimitNotice:
             f"too little time for this input: --time-limit {sufficient_limit(fixed_seconds)} would do"
         )
         BACKGROUND_WORK[self._text] = lambda: True
+        URGENT_REMARK.set()
 
     def close(self) -> None:
         """Remove the remark."""
-        BACKGROUND_WORK.pop(self._text, None)
+        if BACKGROUND_WORK.pop(self._text, None):
+            URGENT_REMARK.clear()
 
 
 class StageTimes:

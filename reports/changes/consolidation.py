@@ -49,7 +49,8 @@ def _headline(answer: Consolidation) -> str:
     verb = "falls" if answer.optimal.price < answer.price_now else "rises"
     change = f"stays at {before}" if before == after else f"{verb} from {before} to {after}"
     nodes = count(answer.priced, "priced node")
-    return f"the total price {change} ({nodes} today), {proof_status(answer.optimal.tiers)}"
+    waiting = f"; {count(len(answer.waiting), 'pod')} left pending" if answer.waiting else ""
+    return f"the total price {change} ({nodes} today), {proof_status(answer.optimal.tiers)}{waiting}"
 
 
 def _step_summary(plan: ConsolidationPlan) -> str:

@@ -9,7 +9,7 @@ from typing import IO, Final, NamedTuple, Self
 
 from rich.text import Text
 
-from ...models.progress import BACKGROUND_WORK
+from ...models.progress import BACKGROUND_WORK, URGENT_REMARK
 from ...solver.options import Progress
 from .output import console
 
@@ -104,7 +104,10 @@ class ProgressReport(Listener):
     def _write(self) -> None:
         first, interval = self._pace
         start = time.monotonic()
-        if self._done.wait(first):
+        while not self._done.wait(min(first, TERMINAL_PACE[0])):
+            if URGENT_REMARK.is_set() or time.monotonic() - start >= first:
+                break
+        else:
             return
         if self._console.is_terminal:
             with self._console.status("") as status:

@@ -2,6 +2,7 @@
 
 import sys
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 from support.assertions.plans import OPTIONS
@@ -10,6 +11,7 @@ from support.generators.consolidation import best_costs, costs_of, tiny_consolid
 from support.generators.moves import moves_round
 from support.sweeps import seeds
 
+from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.checkpoints import checkpoint
@@ -20,14 +22,20 @@ from kubestow.planners.apply import execution
 from kubestow.planners.apply.execution import execution_in_time
 from kubestow.planners.capacity.consolidate import search as consolidation_search
 from kubestow.planners.capacity.consolidate.answer import consolidate
+from kubestow.planners.capacity.consolidate.round import PurchaseRound
+from kubestow.planners.capacity.provision import search as provision_search
+from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.capacity.provision.tally import FirstFitPacker
 from kubestow.planners.disruption.moves import replay
 from kubestow.planners.disruption.moves.steps import steps_of
 from kubestow.planners.disruption.rebalance import api, decoding, final_passes
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.planners.timetable import PlannerTimetable
-from kubestow.solver.deadline import Deadline, use_clock
+from kubestow.reports.changes.consolidation import consolidation_report
+from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 
 FREE_NODES = MoveRequest(goal="free-nodes")
+ZONE = "topology.kubernetes.io/zone"
 PAST = Deadline(-1.0)
 UNFINISHED = "the time limit left no time to finish the baseline (its result is partial)"
 needs_fork = pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
@@ -62,8 +70,10 @@ def test_short_limit_is_announced_early_and_noted_afterwards():
         assert not any("too little time" in text for text in BACKGROUND_WORK)
         timetable.expect(first_plan_seconds=10, output_seconds=5)
         assert any("too little time" in text for text in BACKGROUND_WORK)
+        timetable.omit("a")
+        assert timetable.notes() == ("the time limit left no time to a; raise it to 50 s",)
         now[0] = 30
-        assert timetable.notes()[0].startswith("the time limit of 20 s was exceeded")
+        assert timetable.notes()[1].startswith("the time limit of 20 s was exceeded")
     assert not any("too little time" in text for text in BACKGROUND_WORK)
 
 
@@ -75,11 +85,63 @@ def test_unfinished_rebalancing_baseline_is_noted(monkeypatch):
 
 
 def test_unfinished_consolidation_baseline_is_noted(monkeypatch):
-    group = {"name": "s", "price": 1, "template": {"labels": {"size": "s"}, "allocatable": {"cpu": "2"}}}
-    catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
     monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
-    answer = consolidate(half_empty(), catalogue, apply_changes, options=OPTIONS)
+    answer = consolidate(half_empty(), one_group(), apply_changes, options=OPTIONS)
     assert (answer.notes, answer.heuristic.price, answer.optimal.price) == ((UNFINISHED,), 4, 2)
+
+
+def one_group(**labels):
+    template = {"labels": {"size": "s", **labels}, "allocatable": {"cpu": "2"}}
+    group = {"name": "s", "price": 1, "template": template}
+    return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
+
+
+def test_estimate_that_runs_out_of_time_is_noted_and_not_shown(monkeypatch):
+    monkeypatch.setattr(provision_search, "_ESTIMATES_SHARE", 0)
+    monkeypatch.setattr(provision_search, "_SLOW_EXPANDER_SECONDS", 0)
+    pods = [pod(f"p{n}").req(cpu="1") for n in range(200)]
+    answer = provision(cluster(node("n", cpu="2"), *pods), one_group(), apply_changes, options=OPTIONS)
+    assert (answer.heuristics, answer.saved) == ((), None)
+    assert answer.notes == ("the time limit left no time to evaluate every Cluster Autoscaler estimate",)
+    assert (answer.purchase.scheduled, answer.purchase.nodes) == (200, 99)
+
+
+def test_estimator_reads_the_existing_nodes_once_for_each_constraint(monkeypatch):
+    pods = [pod(f"p{n}").label(app="a").spread("zone", select={"app": "a"}).req(cpu="1") for n in range(40)]
+    snapshot, calls = cluster(node("n", zone="z", cpu="2"), *pods), []
+    read = vars(FirstFitPacker)["_domains_of_existing_nodes"]
+    monkeypatch.setattr(FirstFitPacker, "_domains_of_existing_nodes", lambda *a: calls.append(a) or read(*a))
+    answer = provision(snapshot, one_group(**{ZONE: "z"}), apply_changes, options=OPTIONS)
+    assert [estimate.purchase.nodes for estimate in answer.heuristics] == [19, 19]
+    assert len(calls) == 2  # one for each expander
+
+
+@pytest.mark.parametrize("extended, finishes", [(None, False), (Deadline(20), False), (Deadline(60), True)])
+def test_greedy_start_continues_while_its_pace_meets_the_extended_deadline(extended, finishes):
+    now = [0.0]
+
+    def one_second_per_pod(phase, done=0, total=0):
+        now[0] = done
+
+    snapshot = cluster(node("n", cpu="40"), *(pod(f"p{n}").req(cpu="1") for n in range(40)))
+    round_ = SimpleNamespace(
+        _greedy_moves=None,
+        _listener=one_second_per_pod,
+        move_round=SimpleNamespace(input_cluster=build_cluster(snapshot)),
+    )
+    with use_clock(lambda: now[0]):
+        if finishes:
+            assert len(PurchaseRound.greedy_moves(round_, Deadline(5), extended)) == 40
+        else:
+            with pytest.raises(OutOfTime):
+                PurchaseRound.greedy_moves(round_, Deadline(5), extended)
+            assert now[0] == 5
+
+
+def test_consolidation_headline_counts_the_pending_pods():
+    snapshot = cluster(node("n", cpu="2").label(size="s"), pod("huge").req(cpu="9"))
+    answer = consolidate(snapshot, one_group(), apply_changes, options=OPTIONS)
+    assert consolidation_report(answer).renderables[1].plain.endswith("; 1 pod left pending")
 
 
 def test_final_passes_that_do_not_fit_are_noted(monkeypatch):

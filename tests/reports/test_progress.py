@@ -5,7 +5,9 @@ import threading
 
 import pytest
 
+from kubestow.models.progress import URGENT_REMARK
 from kubestow.reports.terminal.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
+from kubestow.solver.lateness import ShortLimitNotice
 from kubestow.solver.options import Progress
 
 UPDATE = Progress(tier="scheduled[priority=0]", sense="max", incumbent=12, bound=15, seconds=3.0)
@@ -90,6 +92,17 @@ def test_long_run_writes_plain_lines():
         progress(UPDATE)
         assert file.updated.wait(10)
     assert "0 s  scheduled[priority=0]: best 12, bound 15, gap 3\n" in file.getvalue()
+
+
+def test_short_time_limit_is_announced_before_the_first_plain_line():
+    file, notice = NotifyingStream(awaited="--time-limit 40 would do"), ShortLimitNotice()
+    notice.show(20)
+    try:
+        with ProgressReport(file, pace=(3600.0, 3600.0)):
+            assert file.updated.wait(10)
+    finally:
+        notice.close()
+    assert not URGENT_REMARK.is_set()
 
 
 def test_terminal_receives_progress(monkeypatch):

@@ -56,9 +56,8 @@ def run_baseline(
     start = None
     with suppress(OutOfTime), deadline.enforced():
         if provisioning.pending and provisioning.catalogue.offers:
-            purchase, _ = Estimator(provisioning, sample_offers(provisioning), limits).choose_purchase(
-                "price"
-            )
+            estimator = Estimator(provisioning, sample_offers(provisioning), limits)
+            purchase = estimator.choose_purchase("price").counts
         start = round_after(purchase), round_after(purchase).greedy_moves(deadline)
     if start is None:
         plan, is_finished = PurchasePlan.of(round_after(limits.minimum), ()), False

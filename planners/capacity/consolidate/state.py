@@ -208,7 +208,9 @@ class ConsolidationState(BuyingState):
             if not outcome.moves:
                 with suppress(OutOfTime):
                     deadline = at_least_quick(search.state.deadline.fraction(_GREEDY_SHARE))
-                    outcome, _ = outcome_of(problem, round_.greedy_moves(deadline))
+                    # Without any plan so far, kube-scheduler's may be the only one that there is time for.
+                    extended = None if self.best.outcome.moves else search.state.deadline
+                    outcome, _ = outcome_of(problem, round_.greedy_moves(deadline, extended))
             search.state.offer_final_state(targets or {}, unused)
             search.run([outcome])
         self._searches += 1

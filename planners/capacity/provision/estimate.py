@@ -14,11 +14,12 @@ estimator/decreasing_pod_orderer.go, expander/{price,waste}.
 from __future__ import annotations
 
 from itertools import zip_longest
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 import numpy as np
 
 from ....framework.definitions.resources import CPU, MEMORY
+from ....solver.deadline import OutOfTime, uninterrupted
 from .tally import FirstFitPacker
 
 if TYPE_CHECKING:
@@ -35,6 +36,14 @@ EXPANDERS: Final[tuple[Expander, ...]] = ("least-waste", "price")
 OFFERS_PER_STEP: Final = 8
 
 
+class Estimate(NamedTuple):
+    """A purchase, and the node that it meant for each pod. An unfinished one lacks nodes for some pods."""
+
+    counts: Counts
+    node_by_pod: dict[str, str]
+    is_finished: bool
+
+
 class Estimator:
     """Computes the purchase that the autoscaler would make, within the user's limits.
 
@@ -46,24 +55,28 @@ class Estimator:
     ) -> None:
         self._provisioning, self._sample, self._limits = provisioning, sample, limits
 
-    def choose_purchase(self, expander: Expander) -> tuple[Counts, dict[str, str]]:
-        """Add nodes until no offer helps; return the purchase, and the node that it meant for each pod."""
+    def choose_purchase(self, expander: Expander) -> Estimate:
+        """Add nodes until no offer helps, or until an enforced deadline (`Deadline.enforced`) has passed."""
         provisioning, counts = self._provisioning, self._limits.minimum
-        packer = FirstFitPacker(provisioning, self._sample, self._limits)
-        placed, pods = packer.place_on_nodes(counts, {})
+        with uninterrupted():
+            packer = FirstFitPacker(provisioning, self._sample, self._limits)
+            placed, pods = packer.place_on_nodes(counts, {})
         while pods:
             options: list[ExpansionOption] = []
-            for rank, offer in enumerate(self._ranked_offers(pods, expander), 1):
-                if option := packer.expansion_option(offer, counts, placed):
-                    options.append(option)
-                if options and rank % OFFERS_PER_STEP == 0:  # a further batch is tried only if none helped
-                    break
+            try:
+                for rank, offer in enumerate(self._ranked_offers(pods, expander), 1):
+                    if option := packer.expansion_option(offer, counts, placed):
+                        options.append(option)
+                    if options and rank % OFFERS_PER_STEP == 0:  # further batches only if none helped
+                        break
+            except OutOfTime:
+                return Estimate(counts, packer.node_names(counts, placed), is_finished=False)
             if not options:
                 break
             chosen = min(options, key=lambda option: self._rank(option, expander))
             counts = chosen.counts
             placed, pods = packer.place_on_nodes(counts, {**placed, **chosen.pods})
-        return counts, packer.node_names(counts, placed)
+        return Estimate(counts, packer.node_names(counts, placed), is_finished=True)
 
     def _rank(self, option: ExpansionOption, expander: Expander) -> tuple[float, float, str]:
         """Return a sort key that is smallest for the option that an expander chooses."""

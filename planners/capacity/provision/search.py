@@ -21,12 +21,13 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.affinity import required_affinity
-from ....solver.deadline import Deadline, monotonic
+from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.plans.bound import Bound, Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
+from ....solver.work import is_metering
 from ...interruption import Interruption
 from ...packing.priced_model import NEW_NODES_TIER
 from ...spare_core import prefetching
@@ -49,7 +50,7 @@ if TYPE_CHECKING:
 
     from ....models.plan import MethodStats
     from ....solver.search.scheduler import Method
-    from .estimate import Expander
+    from .estimate import Estimate, Expander
     from .supply import Packing
     from .trial import Counts, ProvisioningProblem, PurchaseEvaluation
 
@@ -57,6 +58,8 @@ if TYPE_CHECKING:
 # Trying the better purchase in other zones must fit in that share too.
 _SLOW_EXPANDER_SECONDS: Final = 2.0
 _SLOW_EXPANDER_SHARE: Final = 0.25
+# The estimates stop after this share of the time, but each gets the seconds above.
+_ESTIMATES_SHARE: Final = 0.4
 # The worse expander's nodes are not built if it has this many more than the better one.
 _MAX_EXTRA_BASELINE_NODES: Final = 1_000
 # `UnsteeredSearch` gets the time for this many evaluations, but at most this share of the remaining time. If
@@ -162,7 +165,7 @@ def search(
     greedy_seconds = seconds_for(_GREEDY_PER_INDEXING)
     is_hurried = greedy_seconds > max(_HURRIED_SECONDS, _HURRIED_SHARE * deadline.remaining)
     timetable.expect(first_plan_seconds=greedy_seconds, output_seconds=seconds_for(_ANSWER_PER_INDEXING))
-    purchases, autoscaler_packing = _autoscaler_purchases(supply, deadline, begin)
+    purchases, unfinished, autoscaler_packing = _autoscaler_purchases(supply, deadline, begin)
     if is_hurried:
         trial_seconds, unsteered_seconds = seconds_for(_HURRIED_TRIAL_PER_INDEXING), 0.0
         answer_seconds = timetable.output_seconds
@@ -226,7 +229,7 @@ def search(
     autoscaler_purchases = {
         expander: baseline
         for expander, counts in sorted(purchases.items())
-        if (baseline := provisioning.with_greedy_plan(counts))
+        if expander not in unfinished and (baseline := provisioning.with_greedy_plan(counts))
     }
     _note_omissions(timetable, state, is_baseline_complete=len(autoscaler_purchases) == len(purchases))
     if unsteered is not None and unsteered.objective <= state.best.objective:
@@ -266,29 +269,34 @@ def methods(state: PurchaseState, starts: list[Packing]) -> list[Method]:
 
 def _autoscaler_purchases(
     supply: Supply, deadline: Deadline, begin: Callable[[str], None]
-) -> tuple[dict[Expander, Counts], Packing]:
-    """Run the autoscaler's estimator; return each expander's purchase, best first, and the best packing."""
-    provisioning = supply.provisioning
+) -> tuple[dict[Expander, Counts], set[Expander], Packing]:
+    """Run the autoscaler's estimator.
 
-    def estimate(expander: Expander) -> Packing:
-        estimator = Estimator(provisioning, supply.sample, supply.limits)
-        return supply.packing_of_plan(*estimator.choose_purchase(expander))
+    Return each expander's purchase (best first), the expanders that ran out of time, and the best packing.
+    """
+    provisioning = supply.provisioning
+    end = NEVER if is_metering() else deadline.fraction(_ESTIMATES_SHARE)
+
+    def estimate(expander: Expander) -> Estimate:
+        with max(end, Deadline.after(_SLOW_EXPANDER_SECONDS)).enforced():
+            return Estimator(provisioning, supply.sample, supply.limits).choose_purchase(expander)
 
     first, second = EXPANDERS
     begin(f"autoscaler scale-up ({first})")
     start = monotonic()
     with prefetching(partial(estimate, second), forked=provisioning.has_spare_core) as prefetch:
-        packings = {first: estimate(first)}
+        estimates = {first: estimate(first)}
         if prefetch.is_ready or not _was_slow(start, deadline):
             begin(f"autoscaler scale-up ({second})")
-            packings[second] = prefetch.result()
+            estimates[second] = prefetch.result()
+    packings = {name: supply.packing_of_plan(e.counts, e.node_by_pod) for name, e in estimates.items()}
     best = min(packings.values(), key=supply.costs)
     purchases = {
         expander: supply.counts(packing.offers)
         for expander, packing in sorted(packings.items(), key=lambda item: supply.costs(item[1]))
         if len(packing.offers) <= len(best.offers) + _MAX_EXTRA_BASELINE_NODES
     }
-    return purchases, best
+    return purchases, {name for name in purchases if not estimates[name].is_finished}, best
 
 
 def _evaluate_in_turn(

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 from itertools import groupby
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -26,6 +26,7 @@ from ....framework.definitions import names
 from ....framework.rules.affinity import matches_all, required_affinity
 from ....framework.rules.spread import hard_constraints
 from ....framework.runs.quota_causes import over_quota
+from ....models.checkpoints import checkpoint
 from ...packing.aggregate.dimensions import capacity_tables
 from ...packing.exclusion import conflicts
 from .order import ExpansionOption, sorted_for_first_fit
@@ -108,10 +109,14 @@ class FirstFitPacker:
             for n in np.flatnonzero(counter.running).tolist():
                 if counter.domains[n] >= 0:
                     self._counting_on[n].append(counter)
-        self._copies: Counter[int] = Counter()  # of each node, so far
+        self._copies: Counter[int] = Counter()  # of each offer's node, so far
         self._n_domains: dict[_Counter, int] = {}  # a cache, valid until `_copies` changes
         self._free: dict[NodeCopy, Ints] = {}
         self._existing = sample.existing
+        self._offered = frozenset(sample.nodes.tolist())
+        self._existing_domains = cache(self._domains_of_existing_nodes)
+        size = cluster.allocatable.astype(float)
+        self._existing_size, self._offer_sizes = size[:, self._existing].sum(axis=1), size[:, sample.nodes]
         without_quota = over_quota(
             cluster, problem.state, (i for i in cluster.pending if i in self._class_of)
         )
@@ -242,6 +247,7 @@ class FirstFitPacker:
         grown = purchase
         placements: dict[int, NodeCopy] = {}
         while runs and (larger := self._limits.with_one_node([offer], grown)) != grown:
+            checkpoint(len(runs))
             node = n, grown[offer]
             free = self._add_node(node)
             placed_before = len(placements)
@@ -287,8 +293,9 @@ class FirstFitPacker:
     def _add_node(self, node: NodeCopy) -> Ints:
         """Count the running pods of a node, and return its free capacity."""
         n, _ = node
-        self._copies[n] += 1
-        self._n_domains.clear()
+        if n in self._offered:
+            self._copies[n] += 1
+            self._n_domains.clear()
         for counter in self._counting_on[n]:
             self._tally[counter][counter.domain(node)] += counter.running[n]
         return self._capacity[:, n].copy()
@@ -320,19 +327,24 @@ class FirstFitPacker:
         if len(occupied) < min_domains:  # so some domain is empty, or there are too few
             return 0
         if counter not in self._n_domains:
-            nodes = [n for n in self._copies if counter.domains[n] >= 0]
+            n_nodes, domains = self._existing_domains(counter)
+            new_nodes = [n for n in self._copies if counter.domains[n] >= 0]
             self._n_domains[counter] = (
-                sum(self._copies[n] for n in nodes)
+                n_nodes + sum(self._copies[n] for n in new_nodes)
                 if counter.per_node
-                else len({counter.domains[n] for n in nodes})
+                else len(domains) + len({counter.domains[n] for n in new_nodes} - domains)
             )
         return min(occupied.values()) if len(occupied) >= self._n_domains[counter] else 0
+
+    def _domains_of_existing_nodes(self, counter: _Counter) -> tuple[int, set[int]]:
+        """Return how many existing nodes have a domain, and their domains unless each is its own."""
+        domains = [d for n in self._existing.tolist() if (d := counter.domains[n]) >= 0]
+        return len(domains), set() if counter.per_node else set(domains)
 
     def _sorted(self, pods: Sequence[int] | Ints, purchase: Counts) -> Ints:
         """Sort pods in the estimator's order."""
         cluster, chosen = self._sample.problem.cluster, np.array(pods, dtype=np.int64)
-        size = cluster.allocatable.astype(float)
-        total = size[:, self._existing].sum(axis=1) + size[:, self._sample.nodes] @ purchase
+        total = self._existing_size + self._offer_sizes @ purchase
         return sorted_for_first_fit(
             chosen, self._priorities[chosen], cluster.usage.take(chosen, axis=0).astype(float), total
         )

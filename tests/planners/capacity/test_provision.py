@@ -333,9 +333,9 @@ def estimator_purchases(problem, budget, expander, monkeypatch):
     """Return the purchase of the Cluster Autoscaler baseline twice: by its quick counters, and by filters."""
     samples, limits = sample_offers(problem), PurchaseLimits(problem.catalogue, budget)
     estimator = estimate_module.Estimator(problem, samples, limits)
-    with_counters, _ = estimator.choose_purchase(expander)
+    with_counters = estimator.choose_purchase(expander).counts
     monkeypatch.setattr(estimate_module, "FirstFitPacker", lambda *_: Filters(problem, limits))
-    with_filters, _ = estimator.choose_purchase(expander)
+    with_filters = estimator.choose_purchase(expander).counts
     return with_counters, with_filters
 
 
