@@ -9,7 +9,8 @@ Source: kubernetes pkg/controller/podgc.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import replace
+from itertools import product
 from typing import TYPE_CHECKING, Any
 
 from ...models.errors import KubestowError
@@ -29,7 +30,7 @@ from ...models.lifecycle.node_factory import NodeFactory, cordoned
 from .pods import delete_and_recreate_pods
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, KeysView
+    from collections.abc import Collection, Iterable, Iterator, KeysView
 
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.resource_api import ResourceSlice
@@ -107,33 +108,31 @@ def _without_nodes(changed: ChangedCluster, names: Collection[str]) -> ChangedCl
 # -- adding nodes ------------------------------------------------------------
 
 
-@dataclass(frozen=True)
-class _NodeCopy:
-    """A new node that is copied from another."""
+class _NodeObjects:
+    """The objects that belong to a node, which each copy of it gets too."""
 
-    template: Snapshot
-    source: Node
-    name: str
+    def __init__(self, template: Snapshot, source: str) -> None:
+        self._source = source
+        self._slices = [item for item in template.resource_slices if item.spec.node_name == source]
+        self._csi_nodes = [item for item in template.csi_nodes if item.name == source]
 
-    def slices(self) -> Iterator[ResourceSlice]:
-        """Yield the devices of the node, with a unique name for each pool."""
-        for item in self.template.resource_slices:
-            if item.spec.node_name == self.source.name:
-                pool = item.spec.pool.model_copy(update={"name": self._renamed(item.spec.pool.name)})
-                spec = item.spec.model_copy(update={"node_name": self.name, "pool": pool})
-                yield item.model_copy(update={"metadata": self._meta(item), "spec": spec})
+    def slices(self, nodes: Iterable[str]) -> Iterator[ResourceSlice]:
+        """Yield the devices of some copies, with a unique name for each pool."""
+        for node, item in product(nodes, self._slices):
+            pool = item.spec.pool.model_copy(update={"name": self._renamed(item.spec.pool.name, node)})
+            spec = item.spec.model_copy(update={"node_name": node, "pool": pool})
+            yield item.model_copy(update={"metadata": self._meta(item, node), "spec": spec})
 
-    def csi_nodes(self) -> Iterator[Any]:
-        """Yield the volume limits of the node."""
-        for item in self.template.csi_nodes:
-            if item.name == self.source.name:
-                yield item.model_copy(update={"metadata": self._meta(item)})
+    def csi_nodes(self, nodes: Iterable[str]) -> Iterator[Any]:
+        """Yield the volume limits of some copies."""
+        for node, item in product(nodes, self._csi_nodes):
+            yield item.model_copy(update={"metadata": self._meta(item, node)})
 
-    def _meta(self, item: Any) -> Any:
-        return item.metadata.model_copy(update={"name": self._renamed(item.name), "uid": ""})
+    def _meta(self, item: Any, node: str) -> Any:
+        return item.metadata.model_copy(update={"name": self._renamed(item.name, node), "uid": ""})
 
-    def _renamed(self, name: str) -> str:
-        return self.name if name == self.source.name else f"{name}-{self.name}"
+    def _renamed(self, name: str, node: str) -> str:
+        return node if name == self._source else f"{name}-{node}"
 
 
 def add(
@@ -155,17 +154,16 @@ def add(
     snapshot = changed.snapshot
     used_names = {*changed.lost_nodes, *(node.name for node in snapshot.nodes)}
     factory = NodeFactory(source, original.nodes)
-    copies = [
-        _NodeCopy(template, source, name) for name in names_of_new_nodes(group, change.count, used_names)
-    ]
+    objects = _NodeObjects(template, source.name)
+    copies = tuple(names_of_new_nodes(group, change.count, used_names))
     return replace(
         changed,
         snapshot=replace(
             snapshot,
-            nodes=(*snapshot.nodes, *(factory.create(copy.name, snapshot.now) for copy in copies)),
-            resource_slices=(*snapshot.resource_slices, *(item for copy in copies for item in copy.slices())),
-            csi_nodes=(*snapshot.csi_nodes, *(item for copy in copies for item in copy.csi_nodes())),
+            nodes=(*snapshot.nodes, *(factory.create(name, snapshot.now) for name in copies)),
+            resource_slices=(*snapshot.resource_slices, *objects.slices(copies)),
+            csi_nodes=(*snapshot.csi_nodes, *objects.csi_nodes(copies)),
         ),
-        new_nodes=(*changed.new_nodes, *(copy.name for copy in copies)),
-        peers={**changed.peers, **{copy.name: factory.peers for copy in copies}},
+        new_nodes=(*changed.new_nodes, *copies),
+        peers={**changed.peers, **dict.fromkeys(copies, factory.peers)},
     )
