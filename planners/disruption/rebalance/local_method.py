@@ -51,7 +51,8 @@ _SECONDS_PER_POD: Final = 1e-4
 # The time that is reserved for building the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
 # Until that is measured: the time for a plan that binds every pod, as a multiple of the time for indexing.
-_PLANNING_PER_INDEXING: Final = 2.5
+# Ordering its moves may take several passes, and a plan that is cut short frees far fewer nodes.
+_PLANNING_PER_INDEXING: Final = 5.0
 # With at most this many pods, CP-SAT goes first, and the first placement does not wait for the kernel.
 _FEW_PODS: Final = 150
 
@@ -89,7 +90,8 @@ class LocalMoves(Method):
         placement = self._search.placement
         moved_share = int(np.count_nonzero(placement.node != placement.origin)) / self._n_pods
         state = self.state
-        return _PLANNING_PER_INDEXING * moved_share * state.indexing_seconds + state.preference_seconds
+        expected_seconds = _PLANNING_PER_INDEXING * moved_share * state.indexing_seconds
+        return _PLANNING_RESERVE * expected_seconds + state.preference_seconds
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, and the round is not tiny."""
