@@ -54,7 +54,7 @@ def objects_of(
         The state in which the moves end; it is only read.
     """
     volumes, latest = _volume_claims(cluster, moves, end), _latest_objects(cluster)
-    inputs = tuple(moves), set(violating), dict(allocations), volumes
+    inputs = tuple(steps), tuple(moves), set(violating), dict(allocations), volumes
     if not latest or latest[0][0] != inputs:
         latest[:] = [(inputs, _objects(cluster, steps, moves, violating, allocations, volumes))]
     return latest[0][1]

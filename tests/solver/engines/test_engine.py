@@ -127,12 +127,12 @@ def test_process_that_exits_while_sending_its_result_is_reported():
     assert results[1] == 2
 
 
-@pytest.mark.slow
 def reporting_much(path, task, report):
     report(bytes(2**22))  # more than a pipe holds
     path.touch()
 
 
+@pytest.mark.slow
 def test_task_goes_on_while_its_report_is_unread(tmp_path):
     task = BackgroundTask(reporting_much, tmp_path / "done")
     while not (tmp_path / "done").exists():  # if the report blocked the task, the test would time out
@@ -141,6 +141,7 @@ def test_task_goes_on_while_its_report_is_unread(tmp_path):
     task.close()
 
 
+@pytest.mark.slow
 def test_search_fails_if_component_process_exits(round_of_three, monkeypatch):
     monkeypatch.setattr("kubestow.solver.decomposition.search.search_part", exiting)
     with pytest.raises(InternalError, match="exited with code 3"):
