@@ -2,17 +2,33 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ..kernel.master_state import PATTERN_VARIABLE
 from .columns import Columns, distinct_pairs
-from .master import FEW_SWEEPS, Master
+from .master import FEW_SWEEPS, PENALTY, Master
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ...framework.definitions.arrays import Ints
     from ..kernel.tables import FloatMatrix
+
+# An iteration has a pass of sequential pricing for this many node types, up to a maximum.
+_TYPES_PER_PASS: Final = 100
+_MAX_PASSES: Final = 24
+# Up to this many passes, the penalty is constant.
+_FEW_PASSES: Final = 4
+# With more, a column without weight stays for this many passes. Otherwise the dual values may diverge.
+_SHORT_PASS_AGE: Final = 2
+# The most sweeps before one pass, and before all passes together.
+_PASS_SWEEPS: Final = 10
+_ITERATION_SWEEPS: Final = 72
+# With the most passes, the penalty falls from the first of these multiples of `PENALTY` to the second.
+_PENALTY_RANGE: Final = (10.0, 0.5)
+_PENALTY_DECAY: Final = 0.85  # in each pass
 
 
 class LinearMaster(Master):
@@ -21,6 +37,7 @@ class LinearMaster(Master):
     has_patterns = False
     _max_age = 0  # its columns are cheap to find again
     _chunk = 16_384
+    _n_passes_made = 0
 
     def _start(self, placements: Ints, evictions: Ints, absent: Ints) -> tuple[Ints, Columns]:
         """Give a column to each placement, and to the absent pods of a class; their node type is unused."""
@@ -39,6 +56,22 @@ class LinearMaster(Master):
             length=ones,
             pattern=np.column_stack((variables, ones)),
         )
+
+    def _passes(self) -> Iterator[int]:
+        """Make many short passes if there are many node types, with a falling penalty.
+
+        One node whose price is too low attracts every class in `price`, and spoils the bound. Only new
+        columns correct such a price, and a pass finds them far more cheaply than `price` does. A high penalty
+        brings the dual values to their level quickly, and a low one then steadies them.
+        """
+        n_passes = min(1 + self.program.n_types // _TYPES_PER_PASS, _MAX_PASSES)
+        scale = max(n_passes - _FEW_PASSES, 0) / (_MAX_PASSES - _FEW_PASSES)
+        first, last = (PENALTY * factor**scale for factor in _PENALTY_RANGE)
+        self._max_age = _SHORT_PASS_AGE if scale else 0
+        for _ in range(n_passes):
+            self._penalty = max(first * _PENALTY_DECAY**self._n_passes_made, last)
+            self._n_passes_made += 1
+            yield min(_PASS_SWEEPS, _ITERATION_SWEEPS // n_passes)
 
     def take_prices(self, above: LinearMaster) -> None:
         """Start from the dual values of a higher tier."""

@@ -4,7 +4,7 @@ A *block* is a set of columns whose weights have a constant sum, and a *free var
 The restricted master is solved approximately, by the augmented Lagrangian method in the compiled kernel,
 whose arrays are called `m` here. `program` lists the R rows and J variables.
 
-The caller alternates `solve_restricted`, which improves the weights and the dual values (`prices`), and
+The caller alternates `approach_optimum`, which improves the weights and the dual values (`prices`), and
 `price`, which adds columns and returns a bound.
 
 For any dual values y >= 0, the cheapest column of each block and the cheapest value of each free variable,
@@ -29,7 +29,7 @@ from .master_arrays import allocate
 from .tier_program import TierProgram
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterator, Sequence
 
     from ...framework.definitions.arrays import Ints
     from ..kernel.compiler import Kernel
@@ -39,12 +39,14 @@ if TYPE_CHECKING:
     Counts = tuple[Ints, Ints]  # a pair (variable, node) for each new pod, and the evictions by victim class
 
 # Penalties of the augmented Lagrangian, relative to a row's dual value, and their factor for tiers.
-_PENALTY: Final = 0.3
+PENALTY: Final = 0.3
 _TIER_PENALTY: Final = 20.0
 # The dual value of a closed row, as a multiple of the largest of a tier.
 _CLOSED_ROW_DUAL: Final = 4
 # Sweeps over the known columns between two rounds of pricing, by default.
 FEW_SWEEPS: Final = 12
+# The most sweeps whose mean dual values give a bound.
+_BOUNDING_SWEEPS: Final = 30
 # Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
 # A row without a dual value still has this weight in `violation`, for one typical coefficient of excess.
@@ -127,7 +129,7 @@ class Master(ABC):
     """
 
     has_patterns: ClassVar[bool]
-    _max_age: ClassVar[int]  # the rounds after which a column without weight is dropped
+    _max_age: int  # the rounds after which a column without weight is dropped
     _chunk: ClassVar[int]  # the blocks that are priced between two looks at the deadline
 
     def __init__(
@@ -150,7 +152,7 @@ class Master(ABC):
         placed = np.bincount(placements[:, 0], minlength=self._n_pending)
         absent = np.maximum(self.upper[: self._n_pending] - placed, 0)
         self.multiplicity, self.columns = self._start(placements, evictions, absent)
-        self._penalty = _PENALTY
+        self._penalty = PENALTY
         self.violation = math.inf
         self.knapsack_gap = 0.0
         self._refining_work = 0
@@ -175,6 +177,20 @@ class Master(ABC):
     @abstractmethod
     def _start(self, placements: Ints, evictions: Ints, absent: Ints) -> tuple[Ints, Columns]:
         """Set the free variables as in a plan; return the sizes of the blocks, and the plan's columns."""
+
+    @abstractmethod
+    def _passes(self) -> Iterator[int]:
+        """Yield the sweeps before each pass of sequential pricing in an iteration."""
+
+    def approach_optimum(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
+        """Alternate sweeps and sequential pricing, and end with dual values that suit `price`."""
+        sweeps = 0
+        for sweeps in self._passes():
+            self.solve_restricted(sweeps)
+            self.improve_columns(effort, random, deadline)
+            if deadline.expired:
+                break
+        self.solve_restricted(min(3 * sweeps, _BOUNDING_SWEEPS))
 
     def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:
         """Improve the weights of the known columns, and the dual values."""

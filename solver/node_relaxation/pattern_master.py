@@ -18,6 +18,8 @@ from .master import FEW_SWEEPS, MIN_VIOLATION_PRICE, Master, dot
 from .master_arrays import MAX_DUAL
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ...framework.definitions.arrays import Ints
     from ..kernel.tables import FloatVector, Lists
 
@@ -30,6 +32,8 @@ _DUAL_GROWTH: Final = 1.2
 _DIVE_DUAL: Final = 3.0
 # A row's use may exceed an integer by this much, and still be rounded down to it.
 _USAGE_TOLERANCE: Final = 0.1
+# The sweeps before each pass of sequential pricing.
+_PASSES: Final = (30, 30)
 # The penalty of the augmented Lagrangian in a dive.
 _DIVE_PENALTY: Final = 0.8
 
@@ -46,6 +50,9 @@ class PatternMaster(Master):
         """Give a column to each node. The absent pods are free variables."""
         self.free_values[self.program.first_absent :] = absent * self.absence_has_cost
         return np.diff(self.program.nodes_by_type.start), self.patterns_of(placements, evictions)
+
+    def _passes(self) -> Iterator[int]:
+        return iter(_PASSES)
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
         """Return the pattern of each node, from a plan's `Counts`."""

@@ -49,12 +49,6 @@ _PATIENCE: Final = 4
 _LINEAR_SHARE: Final = 0.03
 # It gets only `_PATIENCE` iterations if the pattern form has at most this share of all rows.
 _FEW_ROWS: Final = 0.1
-# An iteration's passes of sequential pricing, and the sweeps before each: with patterns, and without.
-_PATTERN_PASSES: Final = (30, 30)
-_LINEAR_PASSES: Final = (10, 10, 10, 10)
-_TYPES_PER_PASS: Final = 100  # with fewer node types, pricing them all is cheap
-# The sweeps whose mean dual values give a bound.
-_BOUNDING_SWEEPS: Final = 30
 # The work on one knapsack in every iteration. To *refine* the bound is to search the unsolved knapsacks again
 # with more work, until that reaches the maximum.
 _QUICK_EFFORT: Final = 10_000
@@ -330,11 +324,7 @@ class NodeRelaxation:
         `knapsack_gap` is by how much the tier's bound could rise if they were all solved.
         """
         master = search.master
-        linear_passes = _LINEAR_PASSES[: 1 + self.program.n_types // _TYPES_PER_PASS]
-        for sweeps in _PATTERN_PASSES if master.has_patterns else linear_passes:
-            master.solve_restricted(sweeps)
-            master.improve_columns(_QUICK_EFFORT // 2, self._random, overrun)
-        master.solve_restricted(_BOUNDING_SWEEPS)
+        master.approach_optimum(_QUICK_EFFORT // 2, self._random, overrun)
         if (dual_bound := master.price(_QUICK_EFFORT, overrun)) is None:
             return
         search.iterations += 1

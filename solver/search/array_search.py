@@ -55,7 +55,7 @@ _MAX_DECODING_INTERVAL: Final = 32
 _DECODING_MARGIN: Final = 1.5
 # With fewer seconds left, there may be no time to load a kernel, so the user is not told that it is missing.
 _LOADING_SECONDS: Final = 0.6
-# The share of the time for one turn of `bound_open_tiers`.
+# The share of the time in which `bound_open_tiers` gives each tier one turn.
 _BOUNDING_TURN: Final = 0.3
 # The pairs of a pod and a node up to which a certificate needs no compiled kernel.
 _TINY_ROUND: Final = 150
@@ -94,16 +94,22 @@ def bound_open_tiers(relaxation: NodeRelaxation, incumbent: Incumbent, deadline:
     costs = [
         model.costs.cost_of_value(tier, incumbent.value(name)) for tier, name in enumerate(names, start=1)
     ]
-    spent = dict.fromkeys(range(len(names)), deadline.remaining * _BOUNDING_TURN)
 
-    def urgency(k: int) -> float:
-        """Return a tier's relative gap for each second that it has had."""
-        value, bound = incumbent.value(names[k]), incumbent.bound(names[k]) or 0
-        return abs(value - bound) / max(value, bound, 1) / spent[k]
+    def gap(k: int) -> int:
+        return abs(incumbent.value(names[k]) - (incumbent.bound(names[k]) or 0))
 
-    while spent and not deadline.expired and urgency(k := max(spent, key=urgency)):
+    spent = {k: 0.0 for k in range(len(names)) if gap(k)}
+    turn_seconds = _BOUNDING_TURN * deadline.remaining / max(len(spent), 1)
+
+    def urgency(k: int) -> tuple[bool, bool, float]:
+        """Prefer an open tier without a first bound, and then the largest gap for each second so far."""
+        lacks_bound = not spent[k] and not relaxation.has_first_bound(costs[:k])
+        return gap(k) > 0, lacks_bound, gap(k) / (spent[k] + turn_seconds)
+
+    while spent and not deadline.expired and gap(k := max(spent, key=urgency)):
         begin = monotonic()
-        can_rise = relaxation.improve(costs[:k], costs[k], start, deadline.fraction(_BOUNDING_TURN), deadline)
+        turn = min(Deadline.after(turn_seconds), deadline)
+        can_rise = relaxation.improve(costs[:k], costs[k], start, turn, deadline)
         bound = model.costs.value_of_cost(k + 1, relaxation.bound(costs[:k]))
         incumbent.add_bound(Bound(names[k], bound, Source.NODE_RELAXATION, incumbent.valuation.costs[:k]))
         spent[k] += monotonic() - begin
