@@ -5,9 +5,11 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 
 import kubestow
 from kubestow.instances.generators.fleet.shapes import SHAPES
@@ -30,19 +32,47 @@ def main(arguments: Sequence[str]) -> None:
         for nodes in options.nodes:
             generator, field = ("fleet", "shape") if options.shape in SHAPES else ("production", "situation")
             settings = f"--set=nodes={nodes}", f"--set={field}={options.shape}"
-            _python(None, "-m", kubestow.__name__, "generate", generator, *settings, "-o", str(file))
-            worker = str(Path(__file__).with_name("steps_worker.py"))
-            runs = [json.loads(_python(checkout, worker, str(file))) for checkout in checkouts]
-            for step in runs[-1]:
+            generate = "-m", kubestow.__name__, "generate", generator, *settings, "-o", str(file)
+            subprocess.run([sys.executable, "-P", *generate], stdout=subprocess.DEVNULL, check=True)
+            for step, costs in _steps_in_turns(checkouts, file):
                 seconds, mib = (
-                    " -> ".join(f"{run[step][k]:.{digits}f}" if step in run else "none" for run in runs)
+                    " -> ".join(f"{cost[k]:.{digits}f}" if cost else "none" for cost in costs)
                     for k, digits in ((0, 2), (1, 0))
                 )
                 print(f"{nodes:>5} nodes  {step:<14} {seconds:>16} CPU s  {mib:>12} MiB at most", flush=True)
 
 
-def _python(checkout: Path | None, *arguments: str) -> bytes:
-    environment = {**os.environ, "PYTHONPATH": str(checkout)} if checkout else None
-    return subprocess.run(
-        [sys.executable, "-P", *arguments], env=environment, stdout=subprocess.PIPE, check=True
-    ).stdout
+def _steps_in_turns(checkouts: Sequence[Path | None], file: Path) -> Iterator[tuple[str, list[list[float]]]]:
+    """Yield each step with every checkout's seconds and MiB, which are empty if it lacks the step.
+
+    The checkouts take turns at each step, because a machine's speed changes within minutes.
+    """
+    command = [sys.executable, "-P", str(Path(__file__).with_name("steps_worker.py")), str(file)]
+    with ExitStack() as stack:
+        workers = [
+            stack.enter_context(
+                subprocess.Popen(
+                    command,
+                    env={**os.environ, "PYTHONPATH": str(checkout)} if checkout else None,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    bufsize=0,
+                )
+            )
+            for checkout in checkouts
+        ]
+        while (rows := [_next_step(worker) for worker in workers])[-1]:
+            yield rows[-1][0], [row[1:] for row in rows]
+
+
+def _next_step(worker: "subprocess.Popen[bytes]") -> list[Any]:
+    """Let a worker run one step; return its row, or an empty one after the last step."""
+    assert worker.stdin is not None
+    assert worker.stdout is not None
+    with suppress(BrokenPipeError):
+        worker.stdin.write(b"\n")
+    if line := worker.stdout.readline():
+        return list(json.loads(line))
+    if worker.wait():
+        raise subprocess.CalledProcessError(worker.returncode, worker.args)
+    return []

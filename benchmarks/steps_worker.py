@@ -1,5 +1,6 @@
-"""Run the steps around the search on a file, with the `kubestow` on the path; print their costs as JSON.
+"""Run the steps around the search on a file, with the `kubestow` on the path.
 
+Each step waits for a line of input, and prints its name, CPU seconds and peak memory as a line of JSON.
 Greedy's plan stands in for the search's, so that every checkout builds and replays the same one.
 """
 
@@ -31,13 +32,13 @@ DEFAULT_TIME_LIMIT = 60
 
 
 def main() -> None:
-    costs: dict[str, tuple[float, float]] = {}
-
     def step(name: str, run: Callable[[], T]) -> T:
+        input()
         start = process_time()
         result = run()
-        costs[name] = process_time() - start, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+        seconds, mib = process_time() - start, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
         gc.freeze()  # so that no step pays for collecting the objects of earlier ones
+        print(json.dumps([name, seconds, mib]), flush=True)
         return result
 
     snapshot = step("reading", lambda: ks.load(sys.argv[1]).snapshot)
@@ -50,7 +51,6 @@ def main() -> None:
     step("replay", lambda: replay(cluster, plan))
     if find_spec("kubestow.solver.preferences"):  # older releases have no such pass
         step("preferences", _preference_pass(problem, outcome))
-    json.dump(costs, sys.stdout)
 
 
 def _preference_pass(problem: "Problem", outcome: "Outcome") -> Callable[[], None]:

@@ -32,6 +32,7 @@ from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
 from ..models.extensions import ACTIVE, attributed
 from ..models.kubernetes.queueing import UNQUEUED
+from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
 from .device_problem import may_merge
@@ -75,6 +76,7 @@ class _PreemptorReach(NamedTuple):
     queue_classes: set[str]  # the queue classes that some pending pod may preempt
 
 
+@bulk_allocation()
 def build_problem(
     cluster: Cluster, listener: ProgressListener = ignore_progress, mobility: Mobility | None = None
 ) -> Problem:

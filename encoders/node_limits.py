@@ -30,10 +30,15 @@ class NodeLimits:
         """The bounds; int64[N]."""
         return self.compact.astype(np.int64)
 
+    @cached_property
+    def total(self) -> int:
+        """The sum of the bounds."""
+        return int(self.compact.sum())
+
 
 def total_of(limit: NodeLimits | Ints) -> int:
     """Return the sum of some bounds, without computing their `values`."""
-    return int((limit.compact if isinstance(limit, NodeLimits) else limit).sum())
+    return limit.total if isinstance(limit, NodeLimits) else int(limit.sum())
 
 
 class NodeLimitsPool:

@@ -22,7 +22,7 @@ from ..framework.planning.measures.soft_constraints import unmet_soft_constraint
 from ..framework.rules.supported import require_supported
 from ..models.errors import InternalError, Unreplayed, is_interrupt
 from ..models.extensions import blamed
-from ..models.memory import bulk_allocation, collection_paused
+from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
 from .backends.interrupts import run_to_the_end
@@ -168,7 +168,7 @@ class RoundRun:
         from .search.late_baseline import LateBaseline, problem_to_search_at_once
 
         # The note of an internal error is discarded: the search meets the error again, and reports it.
-        with self._stages.charging("classes"), collecting_errors(), containing_errors(), bulk_allocation():
+        with self._stages.charging("classes"), collecting_errors(), containing_errors():
             deadline = Deadline(self._time.start + options.time_limit)
             if problem := problem_to_search_at_once(cluster, deadline, self._listener):
                 self._late_baseline = LateBaseline(

@@ -7,8 +7,8 @@ The filter uses three counts, each per domain of a topology key:
 - (c) pods that match a required anti-affinity term of the incoming pod.
 
 A `Matcher` selects the pods that a count includes, and `State.tally` sums them by domain. The *carriers* of a
-term are the existing pods that have it. Rules are cached for each class of equivalent pods
-(`PodInfo.cls_ignoring_claims`), and matchers look up a pod by its *count class* (`PodInfo.count_class`).
+term are the existing pods that have it. Rules are cached for each *count class*
+(`PodInfo.count_class`), by which matchers also look up a pod.
 
 `base` describes the methods. `i` is the pod being scheduled and `n` a node. A *verdict* is 0 if the node
 passes, and otherwise selects a reason. A *fork* is the filter's data for one node, on which preemption adds
@@ -135,7 +135,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         self._preferences_by_class: dict[int, list[_PreferredTerm]] = {}
 
     def _rules(self, i: int) -> _Rules | None:
-        cls = self.cluster.pods[i].cls_ignoring_claims
+        cls = self.cluster.pods[i].count_class
         if cls not in self._by_class:
             self._by_class[cls] = _make_rules(self.cluster, i)
         return self._by_class[cls]
@@ -304,7 +304,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         return bool(self._preferences(i))
 
     def _preferences(self, i: int) -> list[_PreferredTerm]:
-        cls = self.cluster.pods[i].cls_ignoring_claims
+        cls = self.cluster.pods[i].count_class
         preferences = self._preferences_by_class.get(cls)
         if preferences is None:
             preferences = self._preferences_by_class[cls] = list(_preferences(self.cluster, i, self._args))

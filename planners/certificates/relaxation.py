@@ -39,6 +39,7 @@ from ...framework.rules.victim_levels import charged_level
 from ...framework.workload.composite_rules import joint_domains
 from ...models import tiers
 from ...models.certificate import POOL_RELAXATION_VERSION, POOLS_WITH_GROUPS
+from ...models.checkpoints import with_checkpoints
 from .program import Program, Row
 
 if TYPE_CHECKING:
@@ -135,7 +136,7 @@ class Relaxation(Program):
     def _pending_classes(self) -> list[PendingClass]:
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
         by_key: dict[Hashable, PendingClass] = {}
-        for i in cluster.pending:
+        for i in with_checkpoints(cluster.pending):
             mask = framework_for(cluster, i).static_mask(i)
             # `cls_ignoring_claims` is equal for pods that differ at most in their claims.
             pod_class = cluster.pods[i].cls_ignoring_claims, self._label_classes[i]
@@ -164,7 +165,7 @@ class Relaxation(Program):
 
         return [
             v
-            for v in cluster.bound
+            for v in with_checkpoints(cluster.bound, 1)
             if never_evict is None or not never_evict[v]
             if any(max_preemptor_priority[n] >= needed_priority(v) for n in preemptor_nodes(cluster, v))
         ]
@@ -179,7 +180,7 @@ class Relaxation(Program):
         blocked_pods = {
             i for group in groups(self.cluster) if group.waiting_reason is not None for i in group.pending
         }
-        for cls in self.classes:
+        for cls in with_checkpoints(self.classes):
             if cls.pod in blocked_pods:
                 cls.limit[:] = 0
                 continue
@@ -197,7 +198,7 @@ class Relaxation(Program):
         if n_nodes <= MAX_POOLS:
             return np.arange(n_nodes)
         pools = np.zeros(n_nodes, dtype=np.int64)
-        for partition, _ in self._weighted_partitions().most_common():
+        for partition, _ in with_checkpoints(self._weighted_partitions().most_common()):
             part_of_node = np.frombuffer(partition, np.int64)
             # Encode each node's pair (part, pool) as one number. The distinct pairs are the refined pools.
             distinct_pairs, refined = np.unique(part_of_node * MAX_POOLS + pools, return_inverse=True)
@@ -216,7 +217,7 @@ class Relaxation(Program):
         def add(part_of_node: Ints | Bools, weight: int) -> None:
             weights[part_of_node.astype(np.int64).tobytes()] += weight
 
-        for cls in self.classes:
+        for cls in with_checkpoints(self.classes):
             add(cls.limit > 0, len(cls.pods))
             for constraint in hard_constraints(cluster, cls.pod):
                 add(cluster.domains(constraint.topology_key).ids.astype(np.int64), len(cls.pods))
@@ -236,7 +237,7 @@ class Relaxation(Program):
     def _add_placements(self) -> None:
         """Add a variable for the placed pods of each class in each pool, and its costs."""
         weights = weights_of(self.cluster).of_pod
-        for cls in self.classes:
+        for cls in with_checkpoints(self.classes):
             info = self.cluster.pods[cls.pod]
             limits = {
                 pool: int(limit) for pool, limit in enumerate(np.bincount(self.pools, cls.limit)) if limit
@@ -298,7 +299,7 @@ class Relaxation(Program):
         cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
         charged = self._exceedable_budgets(victims)
         consumption: dict[str, Counter[int]] = defaultdict(Counter)  # the terms of each limit on evictions
-        for members in self._equivalent_victims(victims, charged):
+        for members in with_checkpoints(self._equivalent_victims(victims, charged)):
             info, size = pods[members[0]], len(members)
             member_budgets = [all_budgets[b] for b in charged[members[0]]]
             # None if no priority of the round is above the victim's, so that it can at most be waited for.

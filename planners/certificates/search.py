@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import math
 from collections import Counter
+from contextlib import suppress
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -25,6 +26,7 @@ import numpy as np
 from ...framework.certificates.claims import signed_cost
 from ...models.certificate import POOLS_WITH_GROUPS, Case, Certificate
 from ...solver.bounds.lp_relaxation import solve_inequalities
+from ...solver.deadline import OutOfTime
 from .program import Row
 from .rounding import SCALE, Rounding, size_multiples, victims_in
 from .verifier import CaseVerifier, Verifier
@@ -38,6 +40,9 @@ if TYPE_CHECKING:
     from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline
 
+# The least time to build a verifier, for each pair of a pending class and a node. A pair takes some 20 bytes,
+# so an attempt that cannot finish would fill the memory until its deadline.
+_SECONDS_PER_PAIR: Final = 5e-7
 _MAX_CASES: Final = 64
 _CUT_ROUNDS: Final = 8
 _STALLED_CUT_ROUNDS: Final = 3
@@ -73,9 +78,8 @@ def certificates_of(
     cluster: Cluster, plan: Plan, tiers: Sequence[Tier], deadline: Deadline
 ) -> Iterator[Certificate]:
     """Yield the certificates that are found in time for some of a plan's tiers."""
-    if not tiers or deadline.expired:
+    if not tiers or (verifier := _verifier_in_time(cluster, deadline)) is None:
         return
-    verifier = Verifier(cluster, POOLS_WITH_GROUPS)
     for tier in plan.tiers:
         if tier in tiers:
             tier_deadline = deadline.fraction(1 if tier is tiers[-1] else 0.5)
@@ -84,6 +88,15 @@ def certificates_of(
                 yield Certificate(tier=tier.name, relaxation=POOLS_WITH_GROUPS, cases=tuple(cases))
         # The bounds of later tiers hold only for plans that are as good in this one, certified or not.
         verifier.assume_tier_value(tier)
+
+
+def _verifier_in_time(cluster: Cluster, deadline: Deadline) -> Verifier | None:
+    """Return a verifier, or None if it cannot be built by the deadline."""
+    n_classes = len({cluster.pods[i].cls_ignoring_claims for i in cluster.pending})
+    if deadline.remaining > _SECONDS_PER_PAIR * n_classes * cluster.n_nodes:
+        with suppress(OutOfTime), deadline.enforced():
+            return Verifier(cluster, POOLS_WITH_GROUPS)
+    return None
 
 
 class BranchAndBound:

@@ -25,6 +25,7 @@ from ...framework.rules.spread import (
     hard_constraints,
     spread_matches,
 )
+from ...models.checkpoints import with_checkpoints
 from .program import Row
 from .relaxation import MAX_POOLS, PendingClass, Relaxation
 
@@ -90,14 +91,14 @@ def add_topology_rows(model: Relaxation) -> None:
         )
         return [i for k in labels for i in by_labels.get(k, ()) if matches(i)]
 
-    for number, (term, classes) in enumerate(_anti_affinity_carriers(model).items()):
+    for number, (term, classes) in with_checkpoints(enumerate(_anti_affinity_carriers(model).items())):
         running = [
             i
             for i in select(term.selector, partial(incoming_term_matches, cluster, term))
             if i not in class_of
         ]
         _anti_affinity(model, f"{cluster.pods[classes[0].pod].key},{number}", term, classes, running)
-    for number, (constraint, classes) in enumerate(_spread_carriers(model)):
+    for number, (constraint, classes) in with_checkpoints(enumerate(_spread_carriers(model))):
         matching = select(constraint.selector, partial(spread_matches, cluster, constraint, classes[0].pod))
         running = [i for i in matching if i not in class_of and not cluster.pods[i].terminating]
         incoming = [class_of[i] for i in matching if i in class_of]

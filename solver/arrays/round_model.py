@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ...framework.planning.measures.custom_tiers import custom_tiers
+from ...models.memory import bulk_allocation
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from .costs import build_costs
@@ -24,6 +25,7 @@ def array_model(problem: Problem) -> ArrayModel | None:
     A query, such as `why`, has a tier that asks whether any of some pods is placed. That is no sum of costs.
     """
 
+    @bulk_allocation()
     def build() -> ArrayModel | None:
         cluster = problem.cluster
         if cluster.queried_pods or not (problem.fits_in_64_bits and problem.classes and cluster.n_nodes):

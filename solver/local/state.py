@@ -414,7 +414,7 @@ class _StateBuilder:
         # the search only moves pods. They then go to the last group instead, whose items a repair never takes
         # out (`repair_moves._may_stay_absent`).
         costless_group = FORBIDDEN_TIER if any(absence_costs) else self._n_tiers - 1
-        last_tier = [max(tier for tier, _ in cost) if cost else costless_group for cost in absence_costs]
+        last_tier = [max(cost)[0] if cost else costless_group for cost in absence_costs]
         group = np.array(last_tier, np.int64)[self._items.item_class]
         peers = group_by(group, np.arange(self._n_items), self._n_tiers)
         victims = self._victims_by_importance()
@@ -430,7 +430,7 @@ class _StateBuilder:
     def _victims_by_importance(self) -> Ints:
         """Sort the victims by the first tier that counts them, then those under a PDB first, then by size."""
         costs = self._model.costs
-        first_tier = [min((tier for tier, _ in cost), default=self._n_tiers) for cost in costs.absence_cost]
+        first_tier = [min(cost)[0] if cost else self._n_tiers for cost in costs.absence_cost]
         has_no_pdb = ~np.isin(np.arange(self._n_classes), list(costs.violation_cost))
         victims = np.flatnonzero(self._items.class_when_moved == NONE)
         classes = self._items.item_class[victims]

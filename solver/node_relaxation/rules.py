@@ -115,11 +115,19 @@ def _highest_minimum(model: ArrayModel, key: int, running: Ints, classes: Sequen
     # No domain gets more than all pods that may use it.
     max_counts = running.copy()
     for k in classes:
-        may_use = by_domain(model, key, np.flatnonzero(_mask(model, k))) > 0
-        max_counts[may_use] += model.class_size[k]
+        max_counts[_usable_domains(model, key, k)] += model.class_size[k]
     # For each n, the minimum is at most the mean of the n lowest domains with all the pods in them.
     means = (np.cumsum(np.sort(running)) + n_pods) // np.arange(1, len(running) + 1)
     return int(min(means.min(), max_counts.min()))
+
+
+def _usable_domains(model: ArrayModel, key: int, cls: int) -> Bools:
+    """Return the domains in which a class has a feasible node."""
+    mask = _mask(model, cls)
+    return model.problem.memo(  # the entry holds both arrays, so that their ids stay unique
+        ("usable domains", id(domains := model.keys.domains[key]), id(mask)),
+        lambda: (by_domain(model, key, np.flatnonzero(mask)) > 0, domains, mask),
+    )[0]
 
 
 def affinities(model: ArrayModel) -> Iterator[Affinity]:

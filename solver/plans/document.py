@@ -14,6 +14,7 @@ from ...framework.runs.diagnosis import Diagnosis, diagnose
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes
 from ...framework.state.state import State
 from ...models.conditions import conditions_of
+from ...models.memory import collection_paused
 from ...models.plan import (
     Binding,
     CompositePlacement,
@@ -46,6 +47,7 @@ NOT_DIAGNOSED: Final = "no time was left to compute kube-scheduler's message; `k
 _MIN_DIAGNOSIS_SECONDS: Final = 3.0
 
 
+@collection_paused()
 def build_plan(
     cluster: Cluster,
     outcome: Outcome,

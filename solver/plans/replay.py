@@ -18,6 +18,7 @@ from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...models.errors import KubestowError
+from ...models.memory import collection_paused
 from ...models.progress import ProgressListener, ignore_progress
 from .apply import apply_moves, device_rejection, new_allocations, unallocated_claims
 from .device_allocations import allocation_documents, chosen_devices, device_errors
@@ -42,6 +43,7 @@ class ReplayFailure(KubestowError):
     exit_code: ClassVar[int] = 1
 
 
+@collection_paused()
 def replay(
     cluster: Cluster, plan: Plan, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> State:

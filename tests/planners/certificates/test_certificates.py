@@ -8,6 +8,7 @@ import subprocess
 import sys
 from dataclasses import replace
 from importlib.util import find_spec
+from itertools import count
 
 import pytest
 from ortools.sat.python import cp_model
@@ -31,7 +32,7 @@ from kubestow.planners.certificates import relaxation
 from kubestow.planners.certificates.search import certificates_of
 from kubestow.planners.certificates.verifier import certifiable, signed_cost
 from kubestow.solver.api import SolveOptions, solve_round
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import Deadline, use_clock
 from kubestow.solver.proofs.prover import UNDECIDED, Prover
 
 # Each node holds one large pod, after three evictions.
@@ -173,3 +174,17 @@ def test_domains_are_counted_in_whole_gangs():
     result = ks.solve(ks.cluster(nodes, gangs, pods), work_limit=6)
     assert (result.plan.tiers[0].bound, result.plan.tiers[0].proof) == (22, "certified")
     assert ks.check(result).holds
+
+
+def test_no_verifier_is_built_if_its_size_rules_out_the_deadline(solution, monkeypatch):
+    cluster = build_cluster(FULL.snapshot)
+    assert list(certificates_of(cluster, solution.plan, solution.plan.tiers, Deadline.after(60)))
+    monkeypatch.setattr("kubestow.planners.certificates.search._SECONDS_PER_PAIR", 60)
+    assert not list(certificates_of(cluster, solution.plan, solution.plan.tiers, Deadline.after(60)))
+
+
+def test_building_a_verifier_ends_at_the_deadline(solution, monkeypatch):
+    cluster = build_cluster(ks.generate("fleet", 1, nodes=30, shape="saas").snapshot)
+    monkeypatch.setattr("kubestow.planners.certificates.verifier.add_topology_rows", pytest.fail)
+    with use_clock(count().__next__):  # each look at the clock takes a second
+        assert not list(certificates_of(cluster, solution.plan, solution.plan.tiers, Deadline.after(3)))

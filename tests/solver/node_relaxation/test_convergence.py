@@ -14,8 +14,8 @@ from kubestow.solver.work import metering
 pytestmark = pytest.mark.slow
 
 
-def bound_after(work, shape, given, cost):
-    model = model_of(ks.generate("fleet", 1, nodes=200, shape=shape).snapshot)
+def bound_after(work, shape, given, cost, nodes=200):
+    model = model_of(ks.generate("fleet", 1, nodes=nodes, shape=shape).snapshot)
     local = LocalSearch(model, ensure_compiled(search_kernel), seed=0)
     relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
     with metering():
@@ -32,3 +32,9 @@ def test_pods_that_a_lost_zone_blocks_do_not_delay_the_bounds_below():
 def test_a_master_that_stays_slightly_infeasible_reaches_its_optimum():
     """The pattern form's optimum is 11.6, at dual values far above those of the linear form."""
     assert bound_after(0.8, "stateful", given=(0, 0, 0, 0, 29, 0, 10, 0, 53, 89, 1, 0, 192), cost=42) == 12
+
+
+def test_underpriced_nodes_do_not_spoil_the_first_bound_of_a_large_round():
+    """The linear form's optimum is about 480. Four long passes for each iteration reach only 45."""
+    given = (0, 0, 0, 0, 237, 0, 23, 0, 627, 818, 106, 0)
+    assert 380 <= bound_after(0.3, "stateful", given, cost=2255, nodes=1500) <= 2255
