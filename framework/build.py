@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ..models.checkpoints import checkpoint
 from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
@@ -65,6 +66,7 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
     for info in cluster.pods:
         if info.index % _PODS_PER_REPORT == 0:
             watch("classifying: pods", info.index, len(cluster.pods))
+            checkpoint(info.index and _PODS_PER_REPORT)
         count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
         claimless_signatures.append(without_claims)

@@ -34,11 +34,17 @@ def bulk_allocation() -> Iterator[None]:
         try:
             yield
         finally:
-            # `get_freeze_count` walks all frozen objects, so the flag comes first.
-            if was_enabled and not _is_heap_frozen and not gc.get_freeze_count():
+            if was_enabled and not _has_frozen_objects():
                 # Freezing and unfreezing moves every object to the oldest generation without a collection.
                 gc.freeze()
                 gc.unfreeze()
+
+
+def _has_frozen_objects() -> bool:
+    """Whether any code has frozen the heap. Counting walks all frozen objects, so a yes is remembered."""
+    global _is_heap_frozen
+    _is_heap_frozen = _is_heap_frozen or gc.get_freeze_count() > 0
+    return _is_heap_frozen
 
 
 def freeze_heap() -> None:

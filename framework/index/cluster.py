@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 import numpy as np
 from numpy.typing import NDArray
 
+from ...models.checkpoints import checkpoint
 from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.released_names import with_released_names
@@ -202,6 +203,7 @@ class Cluster:
         for index, (source, node) in enumerate(self._relevant_pods()):
             if index % _PODS_PER_REPORT == 0:
                 watch("indexing: pods", index, len(self.snapshot.pods))
+                checkpoint(index and _PODS_PER_REPORT)
             earlier = parse_cache.lookup(source)
             # A pod's requests depend on whether it is on a node, so that must be unchanged.
             if earlier is not None and (earlier.info.initial_node >= 0) == (node >= 0):

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.memory import bulk_allocation
+from ...models.memory import collection_paused
 from ..arrays.model import Assignment
 from ..deadline import Deadline, expiring_when
 from .state import Items, build_state, usable_nodes
@@ -39,7 +39,7 @@ _IN_PLACE_SHARE: Final = 0.25
 def empty_state(model: ArrayModel, kernel: Kernel) -> SearchArrays:
     """Return the state in which every item of a model is absent. It is shared, so searches copy it."""
 
-    @bulk_allocation()
+    @collection_paused()
     def build() -> SearchArrays:
         counters = [*model.counters, *model.gangs.counters]
         return build_state(model, Items.of(model), usable_nodes(model), counters, kernel)

@@ -28,7 +28,7 @@ import numpy as np
 
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...models.checkpoints import with_checkpoints
-from ...models.memory import bulk_allocation
+from ...models.memory import collection_paused
 from ..arrays.counters import CLUSTER_KEY
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, lists_of
@@ -118,7 +118,7 @@ class Program:
         return len(self.classes) + len(self.victims.values)
 
 
-@bulk_allocation()
+@collection_paused()
 def build_program(model: ArrayModel) -> Program:
     """Return the relaxation of a round."""
     builder = RowBuilder(model)

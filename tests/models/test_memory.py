@@ -31,12 +31,16 @@ def test_paused_collection_keeps_objects_young():
 
 
 @pytest.mark.slow
-def test_bulk_allocation_keeps_frozen_objects():
+def test_bulk_allocation_keeps_frozen_objects_and_counts_them_once(monkeypatch):
+    monkeypatch.setattr("kubestow.models.memory._is_heap_frozen", False)
     gc.freeze()
     try:
         with bulk_allocation():
             pass
         assert gc.get_freeze_count() > 0
+        monkeypatch.setattr(gc, "get_freeze_count", pytest.fail)
+        with bulk_allocation():
+            pass
     finally:
         gc.unfreeze()
 

@@ -73,7 +73,7 @@ _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_plac
 # Steps as multiples of the time for indexing: a fixed part, and a further one if all pods were pending.
 _GREEDY_PER_INDEXING: Final = 0.8, 12.0  # an evaluation with kube-scheduler
 _HURRIED_TRIAL_PER_INDEXING: Final = 0.5, 1.5  # half of an evaluation with given bindings
-_ANSWER_PER_INDEXING: Final = 0.6, 0.6
+_ANSWER_PER_INDEXING: Final = 0.9, 0.6
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
 _HURRIED_SHARE: Final = 0.15

@@ -15,6 +15,7 @@ from ....framework.cycle.runtime import framework_for
 from ....framework.definitions.names import NODE_AFFINITY, NODE_RESOURCES_FIT, TAINT_TOLERATION
 from ....framework.runs.quota_causes import quota_causes
 from ....framework.state.state import State
+from ....models.checkpoints import with_checkpoints
 from ....models.lifecycle.owners import with_spec
 from ....models.results.provision import OfferRefusal
 
@@ -124,7 +125,7 @@ def _rejections(provisioning: ProvisioningProblem, trial: PurchaseEvaluation) ->
     classes: dict[int, list[int]] = defaultdict(list)
     for i in cluster.pending:
         classes[cluster.pods[i].cls].append(i)
-    for members in classes.values():
+    for members in with_checkpoints(classes.values()):
         statuses = (framework_for(cluster, members[0]).filter_node(state, members[0], n) for n in nodes)
         keys = tuple(cluster.pods[i].key for i in members)
         quota = "; ".join(cause.text for cause in quota_causes(cluster, state, members[0]))
