@@ -336,7 +336,7 @@ class RoundRun:
         self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
     ) -> RoundResult:
         """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
-        methods, end = result.methods, self._time.end_of_run(result.valuation)
+        methods, end = result.methods, self._time.end_of_waiting(result.valuation)
 
         def take(answer: BoundsSoFar) -> None:
             nonlocal result

@@ -35,6 +35,7 @@ _MIN_REPRIEVE_SECONDS: Final = 1.0
 _AFTER_DIAGNOSIS_PER_INDEXING: Final = 2.5
 # The time in which the caller explains and prints a plan, as a share of that for output.
 _PRESENTING_SHARE: Final = 0.55
+_PRINTING_SHARE: Final = 0.25  # for printing alone
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
 
@@ -118,6 +119,10 @@ class Timetable:
     def end_of_bounds(self, value: ObjectiveVector | None) -> Deadline:
         """Return when the work on the final bounds must end."""
         return self.end_of_run(value).reserving(_PRESENTING_SHARE * self.output_seconds)
+
+    def end_of_waiting(self, value: ObjectiveVector) -> Deadline:
+        """Return until when a finished plan waits for a late report on the final bounds."""
+        return self.end_of_run(value).reserving(_PRINTING_SHARE * self.output_seconds)
 
     def end_of_search(self, audit_seconds: float, value: ObjectiveVector | None = None) -> Deadline:
         """Return when the search for plans must end, given the tiers of its best one."""
