@@ -16,6 +16,7 @@ Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesou
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -108,16 +109,33 @@ def limit(problem: Problem, cls: PodClass) -> Ints | Bools | None:
     """Bound the class's pods on each node by its free capacity, with every possible victim evicted."""
     if not cls.checks_resources:
         return None
-    is_single = cls.size == 1  # a mask then suffices, and is several times faster
-    max_pods: Ints | Bools = problem.max_slots > 0 if is_single else problem.max_slots
+    if cls.size == 1 and not cls.served_by_devices:  # a mask then suffices, and is several times faster
+        return problem.memo("fitting nodes", lambda: _FittingNodes(problem)).of(cls.request.tolist())
+    max_pods = problem.max_slots
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
-            free = problem.max_free[r]  # negative on an overcommitted node
-            fitting = free >= request if is_single else free // request
+            fitting = problem.max_free[r] // request  # negative on an overcommitted node
             if r in cls.served_by_devices:  # no limit on the nodes where DRA devices provide the resource
                 fitting = np.where(cls.served_by_devices[r], max_pods, fitting)
-            max_pods = max_pods & fitting if is_single else np.minimum(max_pods, fitting)
+            max_pods = np.minimum(max_pods, fitting)
     return max_pods
+
+
+class _FittingNodes:
+    """Finds the nodes that fit one pod. It compares the ranks of amounts, which have a far smaller type."""
+
+    def __init__(self, problem: Problem) -> None:
+        self._has_slot: Bools = problem.max_slots > 0
+        rank_type = np.min_scalar_type(problem.cluster.n_nodes)
+        distinct = (np.unique(free, return_inverse=True) for free in problem.max_free)
+        self._by_resource = [(amounts.tolist(), ranks.astype(rank_type)) for amounts, ranks in distinct]
+
+    def of(self, requests: Sequence[int]) -> Bools:
+        mask = self._has_slot
+        for request, (amounts, ranks) in zip(requests, self._by_resource, strict=True):
+            if request > 0:
+                mask = mask & (ranks >= bisect_left(amounts, request))
+        return mask
 
 
 # `heedless` is the hook for classes that must be bound last.

@@ -166,6 +166,8 @@ class FilterResult:
         if rejection is not None:
             failed = rejection.code is Code.ERROR
             return f'running PreFilter plugin "{rejection.plugin}": {rejection.message}' if failed else ""
+        if not any(Code.ERROR in run.plugin.codes for run, _ in self._rejections):
+            return ""
         rejected = _restricted(self.nodes_with(Code.ERROR), within)
         if not np.count_nonzero(rejected):
             return ""

@@ -94,13 +94,13 @@ def _build(problem: Problem) -> Capacities:
 def _resources(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each resource, and one for the number of pods that a node may run."""
     usage = problem.cluster.usage[[v.pod for v in problem.victims]]
-    for r, free in enumerate(problem.initial_free):
+    requests = np.array([c.request for c in problem.classes]).reshape(-1, usage.shape[1])
+    for k, cls in enumerate(problem.classes):
         # An extended resource that devices can serve need not come from the node's allocatable amount.
-        demand = [
-            0 if r in c.served_by_devices and c.served_by_devices[r].any() else int(c.request[r])
-            for c in problem.classes
-        ]
-        yield _Dimension(free, demand, usage[:, r].tolist())
+        for r, nodes in cls.served_by_devices.items():
+            requests[k, r] *= not nodes.any()
+    for r, free in enumerate(problem.initial_free):
+        yield _Dimension(free, requests[:, r].tolist(), usage[:, r].tolist())
     yield _Dimension(
         problem.initial_slots, [int(c.checks_resources) for c in problem.classes], [1] * len(problem.victims)
     )

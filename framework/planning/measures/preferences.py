@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Literal
 
 import numpy as np
 
+from ....models.kubernetes.annotations import MIRROR
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.daemons import keeps_node_in_use
 from ...cycle.runtime import framework_for
@@ -47,15 +48,17 @@ def occupied_nodes(cluster: Cluster, state: State, pods: Sequence[int] | Ints) -
 def occupying_pods(cluster: Cluster) -> Bools:
     """Return the pods that keep their node in use; bool[P]. A newly scheduled pod always does."""
     kinds = KindTable(cluster.snapshot.custom_resources)
-    by_workload: dict[object, bool] = {}
-    occupying = []
+    by_kind: dict[object, bool] = {}
+    occupying = np.ones(len(cluster.pods), dtype=np.bool_)
     for info in cluster.pods:
-        metadata = info.pod.metadata
-        key = id(metadata.owner_references), id(metadata.annotations), info.terminating
-        if key not in by_workload:
-            by_workload[key] = keeps_node_in_use(info.pod, kinds)
-        occupying.append(info.initial_node < 0 or by_workload[key])
-    return np.array(occupying, bool)
+        if info.initial_node >= 0:
+            metadata = info.pod.metadata
+            owner = metadata.controller
+            key = owner and (owner.api_version, owner.kind), MIRROR in metadata.annotations, info.terminating
+            if key not in by_kind:
+                by_kind[key] = keeps_node_in_use(info.pod, kinds)
+            occupying[info.index] = by_kind[key]
+    return occupying
 
 
 def squared_load(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
