@@ -420,6 +420,10 @@ class Framework:
                 scores[plugin.name] = plugin.normalize(data, raw) * self.profile.weights[plugin.name]
         return scores
 
+    def scores_by_other_nodes(self, i: int) -> bool:
+        """Whether a node's score for pod i may depend on the pods of other nodes."""
+        return any(p.scope is Scope.CLUSTER and p.may_prefer(i) for p in self._scores)
+
     def raw_score(self, name: str, i: int, nodes: Ints) -> Ints:
         """Score nodes with one plugin that depends only on the pod and the nodes, before normalisation.
 

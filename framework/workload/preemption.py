@@ -41,6 +41,7 @@ from .variants import WorkloadCycleVariant
 
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
+    from ..definitions.arrays import Bools
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -105,7 +106,7 @@ def find_victims(
         return f"pod group preemption: {run.why_protected(lambda: place(run.trial)) or NOT_HELPFUL.message}"
     removed = [j for unit in run.units for j in unit.pods]
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
-    are_members_local = all(_is_local(cluster, i) for i in assignment)
+    are_members_local = all(is_local(cluster, i) for i in assignment)
 
     def may_stay(unit: VictimUnit) -> bool:
         if any(_is_in_other_domain(cluster, state, info.group, j, assignment) for j in unit.pods):
@@ -139,7 +140,8 @@ def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGro
 class ClusterDryRun:
     """The state `trial`, a copy of `state` from which the evictable ones of some units are removed.
 
-    `lower` lists the units below the preemptor's `priority`, most important first, and `units` those removed.
+    `lower` lists the units below the preemptor's `priority`, most important first, and `units` the evictable
+    ones. If the preemptor depends only on the pods of some `nodes` (bool[N]), the other units never leave.
     """
 
     def __init__(
@@ -149,12 +151,19 @@ class ClusterDryRun:
         lower: Sequence[VictimUnit],
         priority: int,
         pdb_tracker: "PdbTracker",
+        nodes: "Bools | None" = None,
     ) -> None:
         self._state, self.trial = state, trial
         self._pods = [j for unit in lower for j in unit.pods]
         self.protected_pods = protected(state.cluster, state, self._pods, priority, pdb_tracker)
-        self.units = [unit for unit in lower if self.protected_pods.isdisjoint(unit.pods)]
-        self._remove(j for unit in self.units for j in unit.pods)
+        self.units = lower
+        if self.protected_pods:
+            self.units = [unit for unit in lower if self.protected_pods.isdisjoint(unit.pods)]
+        self._matters = matters = (
+            state.node_of >= 0 if nodes is None else nodes[state.node_of]
+        ).tobytes()  # by pod
+        self._removed = sorted({k for k, unit in enumerate(self.units) for j in unit.pods if matters[j]})
+        self._remove(j for k in self._removed for j in self.units[k].pods)
 
     def _remove(self, pods: Iterable[int]) -> None:
         for j in pods:
@@ -162,24 +171,24 @@ class ClusterDryRun:
 
     def why_protected(self, fits: Callable[[], object]) -> str:
         """Remove the protected pods, too. Return the message that blames them if the group then fits."""
-        self._remove(j for j in self._pods if self.trial.node_of[j] >= 0)
-        if self.protected_pods and fits():
-            return protected_victims_status(self.trial.cluster, self.protected_pods).message
-        return ""
+        if not self.protected_pods:
+            return ""
+        self._remove(j for j in self._pods if self._matters[j] and self.trial.node_of[j] >= 0)
+        return protected_victims_status(self.trial.cluster, self.protected_pods).message if fits() else ""
 
     def reprieve(self, first: Container[int], may_stay: Callable[[VictimUnit], bool]) -> tuple[int, ...]:
         """Put back the units, starting with the positions `first`; return the pods that may not stay."""
-        for _, unit in sorted(enumerate(self.units), key=lambda item: item[0] not in first):
+        for unit in (self.units[k] for k in sorted(self._removed, key=lambda k: k not in first)):
             for j in unit.pods:
                 self.trial.place(j, int(self._state.node_of[j]))
                 if self._state.terminating[j]:
                     self.trial.mark_terminating(j)
             if not may_stay(unit):
                 self._remove(unit.pods)
-        return tuple(j for j in self._pods if self.trial.node_of[j] < 0)
+        return tuple(j for k in self._removed for j in self.units[k].pods if self.trial.node_of[j] < 0)
 
 
-def _is_local(cluster: "Cluster", i: int) -> bool:
+def is_local(cluster: "Cluster", i: int) -> bool:
     """Whether the filters for pod i depend only on the pods of its own node."""
     spec = cluster.pods[i].pod.spec
     has_affinity = cluster.pods[i].terms != PodTerms()

@@ -60,6 +60,9 @@ class EquivalentMembers:
     def __init__(self, variant: "V1_36", info: PodGroupInfo) -> None:
         self._framework = framework_for(variant.cluster, info.pods[0])
         self._info = info
+        # At least this many members fit on each node, and on all together, since `fit` was last true.
+        self._min_counts: list[int] = []
+        self._min_total = 0
 
     @classmethod
     def of(cls, variant: "V1_36", trial: "State", info: PodGroupInfo) -> "EquivalentMembers | None":
@@ -74,7 +77,9 @@ class EquivalentMembers:
         """
         cluster, first = variant.cluster, info.pods[0]
         key = _equivalence_key(cluster, first)
-        if key is None or any(i in trial.nominated for i in info.pods):
+        # The nomination of a pod in flight takes a pod slot only from pods of priority 0 or less.
+        harmless = trial.nominations.in_flight if cluster.pods[first].priority > 0 else ()
+        if key is None or any(i in trial.nominated and i not in harmless for i in info.pods):
             return None
         if any(_equivalence_key(cluster, pods[0]) != key for pods in info.pod_sets[1:]):
             return None
@@ -82,10 +87,26 @@ class EquivalentMembers:
             return None
         return cls(variant, info) if cannot_end_in_error(variant, trial, first) else None
 
-    def fit(self, state: "State") -> bool | None:
-        """Whether the group algorithm succeeds in a state; None if it has to be tried."""
+    def fit(self, state: "State", changed_nodes: Sequence[int] | None = None) -> bool | None:
+        """Whether the group algorithm succeeds in a state; None if it has to be tried.
+
+        `changed_nodes` says that only their counts can have fallen since the last call that did not fail.
+        Usually, the other nodes then suffice.
+        """
+        if changed_nodes is not None and self._min_counts:
+            remaining = self._min_total - sum(self._min_counts[n] for n in set(changed_nodes))
+            if self.enough(remaining):
+                self._min_total = remaining
+                for n in changed_nodes:
+                    self._min_counts[n] = 0
+                return True
         counts = self._counts_by_node(state, enough=len(self._info.pods))
-        return None if counts is None or UNKNOWN in counts else self.enough(int(counts.sum()))
+        if counts is None or UNKNOWN in counts:
+            self._min_counts = []
+            return None
+        if (fits := self.enough(total := int(counts.sum()))) and changed_nodes is not None:
+            self._min_counts, self._min_total = counts.tolist(), total
+        return fits
 
     def enough(self, n_fitting: int) -> bool:
         """Whether the group algorithm succeeds if this many members find a node."""

@@ -11,31 +11,37 @@ the others, each by descending importance. The rest are victims. The trial's ass
 Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 """
 
+from bisect import insort
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from functools import partial
+from functools import partial, reduce
 from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ....models.extensions import ACTIVE
 from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     POLICY_NEVER_MESSAGE,
 )
+from ...cycle.runtime import framework_for
 from ...definitions import names
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code, Status
-from ...rules.groups import Group, group_of
+from ...index.caches import Dependency, cached
+from ...rules.affinity_groups import matching_term_groups
+from ...rules.groups import Group, group_of, groups
 from ..attempt import assume_on_plugins, try_placement
 from ..placement import PodGroupInfo, whole_cluster
-from ..preemption import NO_PLUGIN, ClusterDryRun, why_evictions_are_ruled_out
+from ..preemption import NO_PLUGIN, ClusterDryRun, is_local, why_evictions_are_ruled_out
 from .attempt import group_cannot_end_in_error, group_fits, with_members_in_flight
 from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_WITH_CONSTRAINTS, UNSCHEDULABLE
 
 if TYPE_CHECKING:
     from ...cycle.pdb_tracker import PdbTracker
+    from ...definitions.arrays import Bools
     from ...index.cluster import Cluster
     from ...state.state import State
     from .variant import V1_36
@@ -47,20 +53,24 @@ def units_of(cluster: "Cluster", state: "State") -> Iterator[VictimUnit]:
     A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
     in the order in which they are found: by node, then by arrival.
     """
-    atomic: dict[int, list[int]] = {}
-    units: list[VictimUnit] = []
-    for n in range(cluster.n_nodes):
-        for j in state.pods_on(n):
-            group = group_of(cluster, j)
-            if group is not None and group.evicted_whole:
-                atomic.setdefault(group.index, []).append(j)
-            else:
-                units.append(_unit(cluster, [j], cluster.pods[j].priority, group))
-    for pods in atomic.values():
-        group = group_of(cluster, pods[0])
-        assert group is not None
-        units.append(_unit(cluster, pods, group.priority or 0, group))
-    yield from sorted(units, key=lambda unit: min(unit.pods))
+    single_units = _single_units(cluster)
+    units = [unit for j in np.flatnonzero(state.node_of >= 0).tolist() if (unit := single_units[j])]
+    for group in (group for group in groups(cluster) if group.evicted_whole):
+        nodes = np.unique(state.node_of[list(group.members)])
+        members = set(group.members)
+        if pods := [j for n in nodes[nodes >= 0].tolist() for j in state.pods_on(n) if j in members]:
+            insort(units, _unit(cluster, pods, group.priority or 0, group), key=lambda unit: min(unit.pods))
+    yield from units
+
+
+@cached(Dependency.STRUCTURE | Dependency.START_TIMES, any_queue=True)
+def _single_units(cluster: "Cluster") -> list[VictimUnit | None]:
+    """Return the unit of each pod; None if it is evicted with its group."""
+    pods = ((info, group_of(cluster, info.index)) for info in cluster.pods)
+    return [
+        None if group and group.evicted_whole else _unit(cluster, [info.index], info.priority, group)
+        for info, group in pods
+    ]
 
 
 def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
@@ -127,7 +137,8 @@ def find_victims(
         return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
     # The members have left the queue (they are *in flight*), so their nominations reserve no resources.
     trial = with_members_in_flight(state, info)
-    run = ClusterDryRun(state, trial, lower_priority_units, priority, pdb_tracker)
+    nodes = None if variant.states else _nodes_that_matter(variant, trial, info)
+    run = ClusterDryRun(state, trial, lower_priority_units, priority, pdb_tracker, nodes)
     everywhere = whole_cluster(cluster)
     attempt = partial(try_placement, variant, trial, info, everywhere, pdb_tracker, post_filter=False)
     first = attempt()
@@ -140,8 +151,9 @@ def find_victims(
     error_free = group_cannot_end_in_error(variant, trial, info)
     equivalent = None if variant.states else EquivalentMembers.of(variant, trial, info)
 
-    def still_fits(_: VictimUnit) -> bool:
-        if equivalent is not None and (fits := equivalent.fit(trial)) is not None:
+    def still_fits(unit: VictimUnit) -> bool:
+        changed_nodes = None if nodes is None else [state.node_of.item(j) for j in unit.pods]
+        if equivalent is not None and (fits := equivalent.fit(trial, changed_nodes)) is not None:
             return fits
         with assume_on_plugins(variant, trial, info, everywhere) as rejection:
             return not rejection and group_fits(
@@ -153,6 +165,24 @@ def find_victims(
     if not pdb_tracker.within_limits(victims):
         return PreemptionResult(Code.UNSCHEDULABLE, EVICTION_LIMIT_MESSAGE, tries)
     return PreemptionResult(Code.SUCCESS, "", tries, victims)
+
+
+def _nodes_that_matter(variant: "V1_36", trial: "State", info: PodGroupInfo) -> "Bools | None":
+    """Return the members' possible nodes, if a running pod affects the group only there; otherwise None."""
+    cluster, members = variant.cluster, [pods[0] for pods in info.pod_sets]
+    points = (plugins for i in members for plugins in cluster.profile(i).points.values())
+    if ACTIVE or trial.quotas is not None or not all(map(names.BUILT_IN.issuperset, points)):
+        return None
+    # Scores decide whether members fit only if they differ.
+    are_equivalent = EquivalentMembers.of(variant, trial, info) is not None
+    for i in members:
+        if matching_term_groups(cluster, "required_anti_affinity", i):
+            return None
+        if not are_equivalent and (
+            not is_local(cluster, i) or framework_for(cluster, i).scores_by_other_nodes(i)
+        ):
+            return None
+    return reduce(np.logical_or, (framework_for(cluster, i).statically_passing(i) for i in members))
 
 
 def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str:
