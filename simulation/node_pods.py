@@ -33,6 +33,7 @@ class NewNodePodFactory:
         node_pods = tuple(filter(belongs_to_node, before.pods))  # only these are siblings of the new pods
         self._factory = PodFactory(replace(after, pods=node_pods))
         self._shared: dict[tuple[str, ...], list[Pod]] = {}
+        self._reconstructed: dict[tuple[str, ...], list[DaemonSet]] = {}  # by peers
         # Pods without a template in the input, by (kind, key) of their owner, and then by node. For a static
         # pod, the key is its own without the node suffix.
         self._untemplated: dict[tuple[str, str], dict[str, Pod]] = defaultdict(dict)
@@ -56,8 +57,9 @@ class NewNodePodFactory:
 
     def of(self, node: Node, peers: tuple[str, ...]) -> Iterator[Pod]:
         """Yield a node's pods, bound by priority while they fit; the others are pending."""
-        reconstructed = [_daemon_set(pod) for pod in self._on_all(peers) if is_daemon(pod)]
-        sets = (*self._after.daemon_sets, *reconstructed)
+        if peers not in self._reconstructed:
+            self._reconstructed[peers] = [_daemon_set(pod) for pod in self._on_all(peers) if is_daemon(pod)]
+        sets = (*self._after.daemon_sets, *self._reconstructed[peers])
         daemons = map(self._factory.admitted, daemons_on(node, sets, self._after.feature_gates))
         free = Counter(in_units(node.status.allocatable))
         for pod in (*self.static(node, peers), *sorted(daemons, key=lambda pod: -pod.priority)):

@@ -110,9 +110,14 @@ def solve_greedy_round(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     like: Cluster | None = None,
+    time_limit: float = SolveOptions.time_limit,
 ) -> SolvedRound:
-    """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state."""
-    with RoundRun(snapshot, SolveOptions(prefer=prefer), watch, waited, like=like) as round_:
+    """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state.
+
+    It always finishes. If that will be after `time_limit`, the progress line says so.
+    """
+    options = SolveOptions(prefer=prefer, time_limit=time_limit)
+    with RoundRun(snapshot, options, watch, waited, like=like) as round_:
         return round_.greedy()
 
 

@@ -5,6 +5,7 @@ Source of the AWS labels: aws/karpenter-provider-aws pkg/providers/instancetype/
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.kubernetes.config import KubeSchedulerProfile, NodeAffinityArgs, PodTopologySpreadArgs
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
 
 INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
 
+_RULES: Final = attrgetter("node_selector", "affinity", "topology_spread_constraints", "queueing")
 _AWS_PREFIXES: Final = ("karpenter.k8s.aws/", "eks.amazonaws.com/")
 _PROVIDER_PREFIXES: Final = ("karpenter.", "eks.amazonaws.com/", "cloud.google.com/", "kubernetes.azure.com/")
 _AWS_TYPE: Final = re.compile(
@@ -91,7 +93,10 @@ def keys_read_by_rules(snapshot: Snapshot) -> set[str]:
     )
     templates = (item.spec.template for item in controllers if item.spec.template)
     keys = {*_keys_of_storage(snapshot), *_keys_of_devices(snapshot)}
-    pods: list[Pod | PodTemplateSpec] = [*(pod for pod in snapshot.pods if not pod.is_terminal), *templates]
+    # Replicas share the objects that hold their rules, so one of them is enough.
+    unfinished = (pod for pod in snapshot.pods if not pod.is_terminal)
+    distinct = {tuple([id(rule or None) for rule in _RULES(pod.spec)]): pod for pod in unfinished}
+    pods: list[Pod | PodTemplateSpec] = [*distinct.values(), *templates]
     for pod in pods:
         spec = pod.spec
         keys.update(item.key for item in node_requirements(pod))

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ...models.lifecycle.startup import has_not_started, startup_obstacle
 from ...models.pending import PendingCause, PendingSummary, StartingPods
 from ...solver.api import solve_greedy_round, solve_round
+from ...solver.lateness import clearly_exceeds, sufficient_limit
 from ...solver.plans.document import nominate_waiting, unscheduled_pods
 from .grouping import grouped
 from .root_cause import RootCause, root_cause
@@ -87,7 +88,8 @@ def pending_summary(
     The rest of the time limit is used to search for a better plan, which shows the pods that another order
     would place.
     """
-    greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch)
+    time_limit = options.time_limit
+    greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch, time_limit=time_limit)
     plan, causes = greedy.plan, pending_causes(greedy)
     # The summary is complete once it is known which further pods another order would place.
     complete = all(cause.kind in _ORDER_INDEPENDENT for cause in causes)
@@ -101,7 +103,15 @@ def pending_summary(
         # That is known if every tier is proven, down to the last one that counts placed pods.
         placements = [k for k, tier in enumerate(best.tiers) if tier.name.startswith("scheduled[")]
         complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])
+    notes: tuple[str, ...] = ()
+    if clearly_exceeds(greedy_seconds := plan.stats.wall_seconds, time_limit):
+        notes = (
+            f"the time limit of {time_limit:g} s was exceeded: kube-scheduler's algorithm and its replay "
+            f"always finish, and took {greedy_seconds:.1f} s; "
+            f"raise the limit to {sufficient_limit(greedy_seconds)} s",
+        )
     return PendingSummary(
+        notes=notes,
         instance=plan.instance,
         pending=len(plan.placed()) + len(plan.unschedulable),
         scheduled=len(plan.placed()),

@@ -11,6 +11,7 @@ from support.generators.consolidation import best_costs, costs_of, tiny_consolid
 from support.generators.moves import moves_round
 from support.sweeps import seeds
 
+import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
@@ -32,6 +33,7 @@ from kubestow.planners.disruption.rebalance import api, decoding, final_passes
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.planners.timetable import PlannerTimetable
 from kubestow.reports.changes.consolidation import consolidation_report
+from kubestow.solver import baseline_run
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 
 FREE_NODES = MoveRequest(goal="free-nodes")
@@ -242,3 +244,27 @@ def test_output_never_takes_more_than_half_of_the_remaining_time():
         now[0] = 12
         timetable.expect(first_plan_seconds=10, output_seconds=10)
         assert timetable.before_output == Deadline(16)
+
+
+def test_consolidation_points_to_provision_if_it_had_no_time_for_many_pending_pods(monkeypatch):
+    monkeypatch.setattr(consolidation_search, "_MANY_PENDING_PODS", 3)
+    monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
+    snapshot = cluster(node("n", cpu="2"), pod("p").owned().req(cpu="2").times(3))
+    groups = [{"name": "small", "price": 1, "max": 1, "template": {"allocatable": {"cpu": "2"}}}]
+    catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": groups})
+    answer = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
+    assert answer.waiting
+    assert "which `provision` does faster without --consolidate" in answer.notes[0]
+
+
+def test_the_summary_of_pending_pods_says_that_greedy_exceeded_the_limit(monkeypatch):
+    now, greedy_outcome = [0.0], baseline_run.greedy_outcome
+
+    def slow_greedy(*arguments):
+        now[0] += 40
+        return greedy_outcome(*arguments)
+
+    monkeypatch.setattr(baseline_run, "greedy_outcome", slow_greedy)
+    with use_clock(lambda: now[0]):
+        summary = ks.pending(cluster(node("n", cpu="1"), pod("p").req(cpu="2"))).summary
+    assert summary.notes[-1].endswith("always finish, and took 40.0 s; raise the limit to 80 s")

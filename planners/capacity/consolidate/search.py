@@ -31,7 +31,7 @@ from ..joint_search import JointModel
 from ..provision.order import PurchaseLimits
 from ..second_opinion import schedule_and_challenge
 from .baseline import Baseline, run_baseline
-from .provisioned import Provisioning
+from .provisioned import TRIALS_PER_TURN, Provisioning
 from .relaxation import first_bounds, proposed_purchases, relaxation_of
 from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
@@ -56,6 +56,9 @@ _TRIALS_FOR_WAITING: Final = 0.3  # the first bounds take this much longer than 
 _TRIALS_FOR_SAMPLE: Final = 6  # with less time left, the sample is not built for further bounds
 # From this many pods, the first bounds and the baseline each get a process.
 _MIN_FORKED_PODS: Final = 5_000
+# With this many pending pods, the relaxation's purchase leaves many of them pending, so provisioning goes
+# first, and the time limit must allow for it.
+_MANY_PENDING_PODS: Final = 5_000
 # Successive nodes of the baseline try the same replacements.
 _CACHED_ROUNDS: Final = 8
 
@@ -108,6 +111,9 @@ def search(
         if state.first_bounds is not None and not state.interrupted:
             _take_first_bounds(state)
         take_baseline()
+    is_many = len(provisioning.pending) >= _MANY_PENDING_PODS
+    if is_many and not (state.places_max_pods or state.tally(Provisioning.name).turns or state.interrupted):
+        timetable.omit("buy nodes for all pending pods, which `provision` does faster without --consolidate")
     if not prefetch.result().is_finished:
         timetable.omit(UNFINISHED)
     return state, prefetch.result()
@@ -124,8 +130,10 @@ def _first_state(
     provisioning, start = request.provisioning, timetable.elapsed
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
     timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
+    has_many_pending_pods = len(provisioning.pending) >= _MANY_PENDING_PODS
     timetable.expect(
-        first_plan_seconds=FIRST_PLAN_PER_INDEXING * trial_seconds,
+        first_plan_seconds=(TRIALS_PER_TURN if has_many_pending_pods else FIRST_PLAN_PER_INDEXING)
+        * trial_seconds,
         output_seconds=output_seconds(unchanged.purchase_round.move_round, trial_seconds),
     )
     seconds = search_seconds(timetable) - timetable.elapsed
@@ -152,7 +160,8 @@ def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
     joint_model = JointModel(state)
     moves, provisioning = PurchaseMoves(state, purchases), Provisioning(state, joint_model)
     # The relaxation's purchases make use of moves, whereas provisioning packs new nodes better.
-    planning = (provisioning, moves) if provisioning.pending_share > 0.5 else (moves, provisioning)
+    is_first = provisioning.pending_share > 0.5 or len(state.provisioning.pending) >= _MANY_PENDING_PODS
+    planning = (provisioning, moves) if is_first else (moves, provisioning)
     return [AggregateBounds(state, purchases), *planning, joint_model]
 
 

@@ -90,12 +90,19 @@ class Covering:
         [j, k] of the result is the number of pods of `classes[j]` on the node of offer k.
         """
         free: Floats = self._capacity.copy()
-        contents = np.minimum(pod_limits[classes], pods[classes, None])
-        for row, demand in zip(contents, self._demand[classes], strict=True):
+        wanted, demands = np.minimum(pod_limits[classes], pods[classes, None]), self._demand[classes]
+        contents = np.zeros_like(wanted)
+        rows = np.arange(len(classes))
+        while True:  # most classes soon fit no node, and are dropped together
+            later = demands[rows, :, None]
+            rows = rows[(((later <= free) | (later == 0)).all(axis=1) & (wanted[rows] > 0)).any(axis=1)]
+            if not len(rows):
+                return contents
+            j, rows = rows[0], rows[1:]
+            demand, contents[j] = demands[j], wanted[j]
             if (requested := demand > 0).any():
-                row[:] = np.minimum(row, (free[requested] // demand[requested, None]).min(axis=0))
-                free -= demand[:, None] * row
-        return contents
+                contents[j] = np.minimum(wanted[j], (free[requested] // demand[requested, None]).min(axis=0))
+                free -= demand[:, None] * contents[j]
 
 
 def _is_colocated(sample: OfferSample, pod: int) -> bool:

@@ -72,7 +72,7 @@ _EXTRA_SECONDS: Final = 2.0
 _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
 # Steps as multiples of the time for indexing: a fixed part, and a further one if all pods were pending.
 _GREEDY_PER_INDEXING: Final = 0.8, 12.0  # an evaluation with kube-scheduler
-_HURRIED_TRIAL_PER_INDEXING: Final = 0.5, 1.5  # half of an evaluation with given bindings
+_HURRIED_TRIAL_PER_INDEXING: Final = 0.4, 4.5  # half of an evaluation with given bindings
 _ANSWER_PER_INDEXING: Final = 0.9, 0.6
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
@@ -165,11 +165,11 @@ def search(
     greedy_seconds = seconds_for(_GREEDY_PER_INDEXING)
     is_hurried = greedy_seconds > max(_HURRIED_SECONDS, _HURRIED_SHARE * deadline.remaining)
     timetable.expect(first_plan_seconds=greedy_seconds, output_seconds=seconds_for(_ANSWER_PER_INDEXING))
-    purchases, unfinished, autoscaler_packing = _autoscaler_purchases(supply, deadline, begin)
-    if is_hurried:
-        trial_seconds, unsteered_seconds = seconds_for(_HURRIED_TRIAL_PER_INDEXING), 0.0
-        answer_seconds = timetable.output_seconds
-    else:
+    trial_seconds, unsteered_seconds = seconds_for(_HURRIED_TRIAL_PER_INDEXING), 0.0
+    answer_seconds = timetable.output_seconds
+    end_of_search = deadline.reserving(2 * trial_seconds + answer_seconds) if is_hurried else deadline
+    purchases, unfinished, autoscaler_packing = _autoscaler_purchases(supply, end_of_search, begin)
+    if not is_hurried:
         greedy_seconds = trial_seconds = _evaluate_in_turn(provisioning, [*purchases.values()], deadline)
         if not steered and trial_seconds < _SLOW_EXPANDER_SHARE * deadline.remaining:
             # The autoscaler buys in one zone, and its purchase may become the unsteered one.

@@ -53,6 +53,7 @@ _ROUND_SECONDS: Final = 0.3
 # Multiples of `trial_seconds`: for evaluating a packing, and for that after asking the filters about offers.
 _TRIALS_PER_CANDIDATE: Final = 2
 _TRIALS_PER_TOP_UP: Final = 3
+_MIN_TRIALS_LEFT: Final = 1.5  # for a hurried search to evaluate a candidate that is only cheaper
 
 
 @dataclass(kw_only=True)
@@ -197,7 +198,10 @@ class PurchaseState(BuyingState):
                 evaluation = self.provisioning.evaluate(counts, seconds, hint)
             else:
                 self.late_greedy.request(counts)
+                start = monotonic()
                 evaluation = self.provisioning.evaluate_bindings(counts, hint, at_least_quick(self.end))
+                self.trial_seconds = (monotonic() - start) / _TRIALS_PER_CANDIDATE  # no longer an estimate
+                self._reserve_time_for_evaluation()
         self.keep_unless_worse(evaluation)
         return evaluation
 
@@ -273,6 +277,11 @@ class PurchaseState(BuyingState):
         """Solve the candidate's round. If the filters reject pods, local search returns to the best plan."""
         if self.local_search is not None and (packing := self._candidate()) is not None:
             self._evaluated_packing = packing
+            level_costs, _, _ = self.best.objective
+            is_only_cheaper = self.local_search.costs[: len(level_costs)] == level_costs
+            if self.late_greedy is not None and is_only_cheaper and not self.has_time_for(_MIN_TRIALS_LEFT):
+                self.costs = self.incumbent.valuation.costs  # a lower price does not justify a late answer
+                return
             start = monotonic()
             evaluation = self.try_purchase(
                 self.supply.counts(packing.offers), self.supply.node_name_by_pod(packing)

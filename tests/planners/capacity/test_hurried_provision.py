@@ -22,7 +22,7 @@ from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.terminal.output import console
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import Deadline, use_clock
 
 PODS = cluster(pod("p").label(app="x").req(cpu="1").times(5))
 
@@ -94,3 +94,18 @@ def test_covering_gives_up_on_all_classes_of_a_full_group_at_once(monkeypatch):
     monkeypatch.setattr(Covering, "_fill", lambda *args: calls.append(1) or fill(*args))
     assert covering.additional_nodes((0,), np.ones(20, dtype=np.int64)) == [0]
     assert len(calls) == 2
+
+
+def test_a_slow_evaluation_reserves_its_measured_time_for_the_next(monkeypatch):
+    now, evaluate_bindings = [0.0], trial.ProvisioningProblem.evaluate_bindings
+
+    def slow(*arguments):
+        now[0] += 30
+        return evaluate_bindings(*arguments)
+
+    monkeypatch.setattr(trial.ProvisioningProblem, "evaluate_bindings", slow)
+    monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
+    problem = trial.ProvisioningProblem(PODS, catalogue(), replace(OPTIONS, workers=1), apply_changes)
+    with use_clock(lambda: now[0]):
+        state = search.search(problem, None, Deadline(100), lambda _: None).state
+    assert state.deadline == Deadline(70)
