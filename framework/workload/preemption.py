@@ -159,9 +159,8 @@ class ClusterDryRun:
         self.units = lower
         if self.protected_pods:
             self.units = [unit for unit in lower if self.protected_pods.isdisjoint(unit.pods)]
-        self._matters = matters = (
-            state.node_of >= 0 if nodes is None else nodes[state.node_of]
-        ).tobytes()  # by pod
+        on_these_nodes = state.node_of >= 0 if nodes is None else nodes[state.node_of]
+        self._matters = matters = on_these_nodes.tobytes()  # by pod; faster to read than an array
         self._removed = sorted({k for k, unit in enumerate(self.units) for j in unit.pods if matters[j]})
         self._remove(j for k in self._removed for j in self.units[k].pods)
 

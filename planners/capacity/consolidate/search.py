@@ -111,12 +111,16 @@ def search(
         if state.first_bounds is not None and not state.interrupted:
             _take_first_bounds(state)
         take_baseline()
-    is_many = len(provisioning.pending) >= _MANY_PENDING_PODS
-    if is_many and not (state.places_max_pods or state.tally(Provisioning.name).turns or state.interrupted):
+    has_tried = state.places_max_pods or state.tally(Provisioning.name).turns
+    if _has_many_pending_pods(request) and not (has_tried or state.interrupted):
         timetable.omit("buy nodes for all pending pods, which `provision` does faster without --consolidate")
     if not prefetch.result().is_finished:
         timetable.omit(UNFINISHED)
     return state, prefetch.result()
+
+
+def _has_many_pending_pods(request: ConsolidationRequest) -> bool:
+    return len(request.provisioning.pending) >= _MANY_PENDING_PODS
 
 
 def _first_state(
@@ -130,10 +134,9 @@ def _first_state(
     provisioning, start = request.provisioning, timetable.elapsed
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
     timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
-    has_many_pending_pods = len(provisioning.pending) >= _MANY_PENDING_PODS
+    trials = TRIALS_PER_TURN if _has_many_pending_pods(request) else FIRST_PLAN_PER_INDEXING
     timetable.expect(
-        first_plan_seconds=(TRIALS_PER_TURN if has_many_pending_pods else FIRST_PLAN_PER_INDEXING)
-        * trial_seconds,
+        first_plan_seconds=trials * trial_seconds,
         output_seconds=output_seconds(unchanged.purchase_round.move_round, trial_seconds),
     )
     seconds = search_seconds(timetable) - timetable.elapsed
@@ -160,7 +163,7 @@ def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
     joint_model = JointModel(state)
     moves, provisioning = PurchaseMoves(state, purchases), Provisioning(state, joint_model)
     # The relaxation's purchases make use of moves, whereas provisioning packs new nodes better.
-    is_first = provisioning.pending_share > 0.5 or len(state.provisioning.pending) >= _MANY_PENDING_PODS
+    is_first = provisioning.pending_share > 0.5 or _has_many_pending_pods(state.request)
     planning = (provisioning, moves) if is_first else (moves, provisioning)
     return [AggregateBounds(state, purchases), *planning, joint_model]
 

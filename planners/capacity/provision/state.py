@@ -200,7 +200,7 @@ class PurchaseState(BuyingState):
                 self.late_greedy.request(counts)
                 start = monotonic()
                 evaluation = self.provisioning.evaluate_bindings(counts, hint, at_least_quick(self.end))
-                self.trial_seconds = (monotonic() - start) / _TRIALS_PER_CANDIDATE  # no longer an estimate
+                self.trial_seconds = max(self.trial_seconds, (monotonic() - start) / _TRIALS_PER_CANDIDATE)
                 self._reserve_time_for_evaluation()
         self.keep_unless_worse(evaluation)
         return evaluation
