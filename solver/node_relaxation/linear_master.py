@@ -14,6 +14,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...framework.definitions.arrays import Ints
+    from ..deadline import Deadline
     from ..kernel.tables import FloatMatrix
 
 # An iteration has a pass of sequential pricing for this many node types, up to a maximum.
@@ -57,7 +58,7 @@ class LinearMaster(Master):
             pattern=np.column_stack((variables, ones)),
         )
 
-    def _passes(self) -> Iterator[int]:
+    def _passes(self, deadline: Deadline) -> Iterator[int]:
         """Make many short passes if there are many node types, with a falling penalty.
 
         One node whose price is too low attracts every class in `price`, and spoils the bound. Only new
@@ -72,6 +73,8 @@ class LinearMaster(Master):
             self._penalty = max(first * _PENALTY_DECAY**self._n_passes_made, last)
             self._n_passes_made += 1
             yield min(_PASS_SWEEPS, _ITERATION_SWEEPS // n_passes)
+            if scale and deadline.expired:
+                return
 
     def take_prices(self, above: LinearMaster) -> None:
         """Start from the dual values of a higher tier."""

@@ -179,17 +179,15 @@ class Master(ABC):
         """Set the free variables as in a plan; return the sizes of the blocks, and the plan's columns."""
 
     @abstractmethod
-    def _passes(self) -> Iterator[int]:
+    def _passes(self, deadline: Deadline) -> Iterator[int]:
         """Yield the sweeps before each pass of sequential pricing in an iteration."""
 
     def approach_optimum(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
         """Alternate sweeps and sequential pricing, and end with dual values that suit `price`."""
         sweeps = 0
-        for sweeps in self._passes():
+        for sweeps in self._passes(deadline):
             self.solve_restricted(sweeps)
             self.improve_columns(effort, random, deadline)
-            if deadline.expired:
-                break
         self.solve_restricted(min(3 * sweeps, _BOUNDING_SWEEPS))
 
     def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:

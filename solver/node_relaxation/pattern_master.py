@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...framework.definitions.arrays import Ints
+    from ..deadline import Deadline
     from ..kernel.tables import FloatVector, Lists
 
 # The solution has stalled if its priced excess changes by a factor in this range, and slack offsets little of
@@ -51,7 +52,7 @@ class PatternMaster(Master):
         self.free_values[self.program.first_absent :] = absent * self.absence_has_cost
         return np.diff(self.program.nodes_by_type.start), self.patterns_of(placements, evictions)
 
-    def _passes(self) -> Iterator[int]:
+    def _passes(self, deadline: Deadline) -> Iterator[int]:
         return iter(_PASSES)
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
