@@ -40,8 +40,8 @@ if TYPE_CHECKING:
     from ...solver.backends.lp import Floats
     from ...solver.deadline import Deadline
 
-# The least time to build a verifier, for each pair of a pending class and a node. A pair takes some 20 bytes,
-# so an attempt that cannot finish would fill the memory until its deadline.
+# The least time to build a verifier, for each pair of a pending class and a node. Its arrays grow with
+# the pairs, so an attempt that cannot finish would fill the memory until its deadline.
 _SECONDS_PER_PAIR: Final = 5e-7
 _MAX_CASES: Final = 64
 _CUT_ROUNDS: Final = 8

@@ -90,8 +90,8 @@ class EquivalentMembers:
     def fit(self, state: "State", changed_nodes: Sequence[int] | None = None) -> bool | None:
         """Whether the group algorithm succeeds in a state; None if it has to be tried.
 
-        `changed_nodes` says that only their counts can have fallen since the last call that did not fail.
-        Usually, the other nodes then suffice.
+        `changed_nodes` are the only nodes that have gained pods since the last call that did not return
+        False. If the members fit on the other nodes alone, nothing is counted again.
         """
         if changed_nodes is not None and self._min_counts:
             remaining = self._min_total - sum(self._min_counts[n] for n in set(changed_nodes))

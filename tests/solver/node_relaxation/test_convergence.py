@@ -35,6 +35,6 @@ def test_a_master_that_stays_slightly_infeasible_reaches_its_optimum():
 
 
 def test_underpriced_nodes_do_not_spoil_the_first_bound_of_a_large_round():
-    """The linear form's optimum is about 480. Four long passes for each iteration reach only 45."""
+    """With only a few long passes in each iteration, the bound stays far below this."""
     given = (0, 0, 0, 0, 237, 0, 23, 0, 627, 818, 106, 0)
     assert 380 <= bound_after(0.3, "stateful", given, cost=2255, nodes=1500) <= 2255
