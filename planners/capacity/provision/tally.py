@@ -17,6 +17,7 @@ from collections import Counter, defaultdict, deque
 from dataclasses import dataclass
 from functools import cache, partial
 from itertools import groupby
+from operator import le, sub
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -103,7 +104,7 @@ class FirstFitPacker:
         counters = [counter for of_class, _ in self._affinities.values() for counter in of_class]
         counters += (limit.counter for of_class in self._skew_limits.values() for limit in of_class)
         # By counter: the pods in each domain that has any.
-        self._tally: dict[_Counter, Counter[Hashable]] = {counter: Counter() for counter in counters}
+        self._tally: dict[_Counter, dict[Hashable, int]] = {counter: defaultdict(int) for counter in counters}
         self._counting_on: dict[int, list[_Counter]] = defaultdict(list)  # by node: they count a running pod
         for counter in self._tally:
             for n in np.flatnonzero(counter.running).tolist():
@@ -244,27 +245,15 @@ class FirstFitPacker:
         accepted = self._allowed[:, n] & (self._demand <= self._capacity[:, n]).all(axis=1)
         by_class = groupby(self._pending, self._class_of.__getitem__)
         runs = {run[0]: run for run in (deque(pods) for c, pods in by_class if accepted[c])}
+
         grown = purchase
         placements: dict[int, NodeCopy] = {}
         while runs and (larger := self._limits.with_one_node([offer], grown)) != grown:
             checkpoint(len(runs))
             node = n, grown[offer]
-            free = self._add_node(node)
-            placed_before = len(placements)
-            queue = self._sorted(np.fromiter(runs, np.int64), larger)
-            while len(queue := queue[(self._demand_by_pod.take(queue, axis=1) <= free[:, None]).all(axis=0)]):
-                k = next((k for k, i in enumerate(queue) if self._admits(self._class_of[i], node)), None)
-                if k is None:
-                    break
-                first, queue = int(queue[k]), queue[k + 1 :]
-                c, run = self._class_of[first], runs[first]
-                while run and (self._demand[c] <= free).all() and self._admits(c, node):
-                    self._place_pod(c, node, free)
-                    placements[run.popleft()] = node
-                if not run:
-                    del runs[first]
-            if len(placements) == placed_before:
+            if not (placed_pods := self._fill(node, runs, self._sorted(np.fromiter(runs, np.int64), larger))):
                 break
+            placements.update(dict.fromkeys(placed_pods, node))
             grown = larger
         self._tally, self._copies, self._n_domains = saved_tally, saved_copies, {}
         new_nodes = grown[offer] - purchase[offer]
@@ -272,6 +261,31 @@ class FirstFitPacker:
             return None
         pods = {cluster.pods[i].key: node for i, node in placements.items()}
         return ExpansionOption(offer, grown, new_nodes, pods, self._waste(n, new_nodes, list(placements)))
+
+    def _fill(self, node: NodeCopy, runs: dict[int, deque[int]], queue: Ints) -> list[int]:
+        """Add a new node, and return the pods that it takes from some `runs`, which are removed from these.
+
+        A run has pods of one class, under the index of its first one. `queue` has these indices in order.
+        """
+        free, placed_pods = self._add_node(node).tolist(), []
+        while len(queue := queue[(free >= self._demand_by_pod.take(queue, axis=1).T).all(axis=1)]):
+            for first in queue.tolist():
+                queue, c, run = queue[1:], self._class_of[first], runs[first]
+                demand = self._demand[c].tolist()
+                if not all(map(le, demand, free)):
+                    break  # the node is nearly full, so most of the queue no longer fits
+                while run and all(map(le, demand, free)):
+                    counter = self._counter_over_limit(c, node)
+                    if counter is not None and not counter.per_node:
+                        run.clear()  # further copies share the domain, and no other domain gains pods
+                    if counter is not None or not self._meets_affinity(c, node):
+                        break
+                    free = list(map(sub, free, demand))
+                    self._count_pod(c, node)
+                    placed_pods.append(run.popleft())
+                if not run:
+                    del runs[first]
+        return placed_pods
 
     def _waste(self, n: int, copies: int, pods: list[int]) -> float:
         """Return the share of CPU plus that of memory that is unused on copies of node n with these pods."""
@@ -302,21 +316,31 @@ class FirstFitPacker:
 
     def _place_pod(self, c: int, node: NodeCopy, free: Ints) -> None:
         """Place a pod of class c: reduce the node's `free` capacity in place, and update the tally."""
-        n, _ = node
         free -= self._demand[c]
+        self._count_pod(c, node)
+
+    def _count_pod(self, c: int, node: NodeCopy) -> None:
+        n, _ = node
         for counter in self._counters_of_class[c]:
             if counter.domains[n] >= 0:
                 self._tally[counter][counter.domain(node)] += 1
 
     def _admits(self, c: int, node: NodeCopy) -> bool:
         """Whether spread, anti-affinity, host ports and affinity allow a pod of class c on a node."""
+        return self._counter_over_limit(c, node) is None and self._meets_affinity(c, node)
+
+    def _counter_over_limit(self, c: int, node: NodeCopy) -> _Counter | None:
+        """Return a counter whose `_SkewLimit` keeps a pod of class c off a node."""
         for counter, skew, min_domains in self._skew_limits[c]:
             count = self._tally[counter].get(counter.domain(node), 0)
             # A count up to `skew` passes whatever the minimum is, which is slow to find.
             if count > skew and count - self._minimum(counter, min_domains) > skew:
-                return False
+                return counter
+        return None
+
+    def _meets_affinity(self, c: int, node: NodeCopy) -> bool:
         counters, self_matching = self._affinities.get(c, ((), False))
-        if all(self._tally[counter].get(counter.domain(node), 0) for counter in counters):
+        if not counters or all(self._tally[counter].get(counter.domain(node), 0) for counter in counters):
             return True
         # A pod that matches its own terms may be the first such pod.
         return self_matching and not any(any(self._tally[counter].values()) for counter in counters)
