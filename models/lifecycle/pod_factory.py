@@ -269,13 +269,7 @@ class PodFactory:
     def renamed_replacement(self, old: Pod, name: str) -> Pod:
         """Return `replacement` under another name. Replicas with equal specs get the same spec object."""
         meta, spec = old.metadata, old.spec
-        is_plain = (
-            (owner := meta.controller) is not None
-            and owner.kind in _INTERCHANGEABLE_KINDS
-            and not is_adopted(old)
-            and self.template(old) is not None
-        )
-        if not is_plain:
+        if (owner := meta.controller) is None or owner.kind not in _INTERCHANGEABLE_KINDS or is_adopted(old):
             return renamed_pod(self.replacement(old), name)
         key = meta.replica_key, id(spec.containers), VPA_UPDATES in meta.annotations
         fields, first = _SPEC_WITHOUT_NODE(vars(spec)), self._first_replicas.get(key)

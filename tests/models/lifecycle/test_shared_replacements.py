@@ -28,6 +28,15 @@ def test_renamed_replacement_equals_the_replacement_of_each_pod(kind):
         assert factory.renamed_replacement(pod, "new").to_manifest() == expected.to_manifest()
 
 
+def test_replicas_share_their_replacements_spec_if_the_input_lacks_their_workload():
+    snapshot = replace(cluster(node("a"), node("b"), *replicas("ab")), replica_sets=(), deployments=())
+    factory = PodFactory(snapshot)
+    first, second = (factory.renamed_replacement(pod, "new") for pod in snapshot.pods)
+    assert factory.template(snapshot.pods[1]) is None
+    assert first.spec is second.spec
+    assert second == renamed_pod(factory.replacement(snapshot.pods[1]), "new")
+
+
 def test_replacements_are_reused_only_for_the_same_pods_and_workloads():
     snapshot = cluster(node("a"), node("b"), *replicas("ab"))
     keys = [pod.key for pod in snapshot.pods]
