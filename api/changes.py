@@ -301,7 +301,7 @@ def provision(
     from ..planners.capacity.provision.answer import provision as plan_purchase
 
     catalogue = _catalogue(node_groups)
-    begin = observer(progress).announce
+    begin = observer(progress).begin
     require_string("group_label", group_label)
     try:
         limit = None if max_price is None else in_millionths(max_price, MAX_TOTAL_PRICE)
@@ -360,7 +360,7 @@ def consolidate(
     from ..planners.capacity.consolidate.answer import consolidate as plan_consolidation
 
     catalogue = _catalogue(node_groups)
-    begin = observer(progress).announce
+    begin = observer(progress).begin
     require_string("group_label", group_label)
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)

@@ -29,6 +29,11 @@ class Observer:
         """Report a tier's incumbent and bound."""
         self.search(progress)
 
+    def begin(self, step: str) -> None:
+        """Report a planner's next step, as a status line and as the current phase."""
+        self.announce(step)
+        self.watch(step)
+
 
 SILENT: Final = Observer(lambda _: None, ignore_progress, lambda _: None, 0.0)
 

@@ -10,6 +10,9 @@ BACKGROUND_WORK: Final[dict[str, Callable[[], bool]]] = {}
 URGENT_REMARK: Final = threading.Event()
 """Set while `BACKGROUND_WORK` has a remark that should not wait for the first progress line."""
 
+FINISHING_PHASE: Final = "finishing the plan"
+"""The phase that follows a search."""
+
 
 class ProgressListener(Protocol):
     """Called periodically during a long step.

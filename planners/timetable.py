@@ -6,7 +6,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ..solver.deadline import Deadline, OutOfTime, monotonic, peek_clock
-from ..solver.lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, sufficient_limit
+from ..solver.lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, overrun_note, sufficient_limit
 from ..solver.work import is_metering
 
 if TYPE_CHECKING:
@@ -46,7 +46,8 @@ class PlannerTimetable:
         self.end = Deadline(self.start + time_limit)
         self.indexing_seconds = self.output_seconds = 0.0
         self._omitted: dict[str, None] = {}
-        self._advice = ""
+        self._start_of_search = self._end_of_search = self._full_output_seconds = 0.0
+        self._needed_seconds = 0.0  # for a first plan, if the limit is too short
         self._notice = ShortLimitNotice()
 
     def __enter__(self) -> PlannerTimetable:
@@ -69,10 +70,20 @@ class PlannerTimetable:
         """Record how long the search needs for a first plan, and the steps after it; warn if that is late."""
         # With too little time, the plan is small, and so is its output.
         self.output_seconds = min(output_seconds, max(self.time_limit - self.elapsed, 0) / 2)
-        needed_seconds = self.elapsed + first_plan_seconds + output_seconds
-        if needed_seconds > max(self.time_limit, LATE_SECONDS) and not is_metering():
+        self._start_of_search = self._end_of_search = self.elapsed
+        self._full_output_seconds = output_seconds
+        self.warn_unless_time_for(first_plan_seconds)
+
+    def warn_unless_time_for(self, seconds: float) -> None:
+        """Say that the limit is too short, unless some more seconds of search and the output fit."""
+        needed_seconds = self.elapsed + seconds + self._full_output_seconds
+        if needed_seconds > max(self.time_limit, LATE_SECONDS, self._needed_seconds) and not is_metering():
+            self._needed_seconds = needed_seconds
             self._notice.show(needed_seconds)
-            self._advice = f"; raise it to {sufficient_limit(needed_seconds)} s"
+
+    def end_search(self) -> None:
+        """Record that the search has ended, for the note about a late run."""
+        self._end_of_search = self.elapsed
 
     def if_time(self, purpose: str, step: Callable[[], T], seconds: float, deadline: Deadline) -> T | None:
         """Run an optional step that takes about some seconds; None if it does not end before a deadline."""
@@ -93,11 +104,15 @@ class PlannerTimetable:
         notes = []
         is_late = clearly_exceeds(self.elapsed, self.time_limit) and not is_metering()
         if self._omitted:
-            advice = "" if is_late else self._advice
+            has_advice = self._needed_seconds and not is_late
+            advice = f"; raise it to {sufficient_limit(self._needed_seconds)} s" if has_advice else ""
             notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}{advice}")
         if is_late:
-            notes.append(
-                f"the time limit of {self.time_limit:g} s was exceeded by steps that always finish, such as "
-                f"indexing and the replay; raise it to {sufficient_limit(self.elapsed)} s"
-            )
+            stages = {
+                "indexing": self._start_of_search,
+                "the baseline and the search": self._end_of_search - self._start_of_search,
+                "finishing": self.elapsed - self._end_of_search,
+            }
+            fixed_seconds = max(self.elapsed, self._needed_seconds)
+            notes.append(overrun_note(self.time_limit, stages, "indexing, a first plan", fixed_seconds))
         return tuple(notes)

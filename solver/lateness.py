@@ -11,7 +11,7 @@ from ..models.progress import BACKGROUND_WORK, URGENT_REMARK
 from .deadline import peek_clock
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
 SEARCH_STAGE: Final = "the search"
 # The estimate leaves out greedy's later passes and the search, so a limit that would do is this much longer.
@@ -30,6 +30,15 @@ def clearly_exceeds(seconds: float, time_limit: float) -> bool:
 def sufficient_limit(fixed_seconds: float) -> int:
     """Return a time limit that leaves time to search, if the steps that always run take some seconds."""
     return math.ceil(_LIMIT_MARGIN * fixed_seconds / _LIMIT_STEP_SECONDS) * _LIMIT_STEP_SECONDS
+
+
+def overrun_note(limit: float, stages: Mapping[str, float], fixed_steps: str, fixed_seconds: float) -> str:
+    """Return the note for a late run, given the seconds of its stages and of the steps that always finish."""
+    times = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in stages.items())
+    return (
+        f"the time limit of {limit:g} s was exceeded: {times}; {fixed_steps} and the replay always finish, "
+        f"so raise the limit to {sufficient_limit(fixed_seconds)} s"
+    )
 
 
 class ShortLimitNotice:
@@ -71,9 +80,5 @@ class StageTimes:
     def overrun_note(self, limit: float, seconds: float, greedy_seconds: float) -> str:
         """Return the note for a run of some `seconds`, which exceeded its limit."""
         stages = {**self._seconds, "finishing and replaying the plan": seconds - sum(self._seconds.values())}
-        times = ", ".join(f"{name} {stage_seconds:.1f} s" for name, stage_seconds in stages.items())
         fixed_seconds = max(seconds - stages.get(SEARCH_STAGE, 0.0), greedy_seconds)
-        return (
-            f"the time limit of {limit:g} s was exceeded: {times}; greedy and the replay always finish, "
-            f"so raise the limit to {sufficient_limit(fixed_seconds)} s"
-        )
+        return overrun_note(limit, stages, "greedy", fixed_seconds)

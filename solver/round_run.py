@@ -24,7 +24,7 @@ from ..models.errors import InternalError, Unreplayed, is_interrupt
 from ..models.extensions import blamed
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
-from ..models.progress import ignore_progress
+from ..models.progress import FINISHING_PHASE, ignore_progress
 from .backends.interrupts import run_to_the_end
 from .baseline_run import BaselineRun, GreedyResult
 from .deadline import NEVER, Deadline, monotonic
@@ -364,6 +364,7 @@ class RoundRun:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
         from .finishing import polished
 
+        self._listener(FINISHING_PHASE)
         options = self._time.options
         baseline = {} if self.baseline.is_running else self.baseline.result().outcome.placed
         # A caller that optimises only the leading tiers does not care which nodes the pods get.

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.builders.core import cluster, node, pod
+from support.builders.core import cluster, group, node, pod
 from support.generators.consolidation import best_costs, costs_of, tiny_consolidation
 from support.generators.moves import moves_round
 from support.sweeps import seeds
@@ -26,7 +26,11 @@ from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.capacity.consolidate.round import PurchaseRound
 from kubestow.planners.capacity.provision import search as provision_search
 from kubestow.planners.capacity.provision.answer import provision
+from kubestow.planners.capacity.provision.estimate import Estimator
+from kubestow.planners.capacity.provision.order import PurchaseLimits
+from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.planners.capacity.provision.tally import FirstFitPacker
+from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.disruption.moves import replay
 from kubestow.planners.disruption.moves.steps import steps_of
 from kubestow.planners.disruption.rebalance import api, decoding, final_passes
@@ -74,8 +78,13 @@ def test_short_limit_is_announced_early_and_noted_afterwards():
         assert any("too little time" in text for text in BACKGROUND_WORK)
         timetable.omit("a")
         assert timetable.notes() == ("the time limit left no time to a; raise it to 50 s",)
-        now[0] = 30
-        assert timetable.notes()[1].startswith("the time limit of 20 s was exceeded")
+        now[0] = 21
+        timetable.end_search()
+        now[0] = 24.5
+        assert timetable.notes()[1] == (
+            "the time limit of 20 s was exceeded: indexing 10.0 s, the baseline and the search 11.0 s, "
+            "finishing 3.5 s; indexing, a first plan and the replay always finish, so raise the limit to 50 s"
+        )
     assert not any("too little time" in text for text in BACKGROUND_WORK)
 
 
@@ -94,8 +103,8 @@ def test_unfinished_consolidation_baseline_is_noted(monkeypatch):
 
 def one_group(**labels):
     template = {"labels": {"size": "s", **labels}, "allocatable": {"cpu": "2"}}
-    group = {"name": "s", "price": 1, "template": template}
-    return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [group]})
+    node_group = {"name": "s", "price": 1, "template": template}
+    return read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": [node_group]})
 
 
 def test_estimate_that_runs_out_of_time_is_noted_and_not_shown(monkeypatch):
@@ -116,6 +125,24 @@ def test_estimator_reads_the_existing_nodes_once_for_each_constraint(monkeypatch
     answer = provision(snapshot, one_group(**{ZONE: "z"}), apply_changes, options=OPTIONS)
     assert [estimate.purchase.nodes for estimate in answer.heuristics] == [19, 19]
     assert len(calls) == 2  # one for each expander
+
+
+def test_estimator_tests_a_workload_once_for_a_zone_that_its_spread_excludes(monkeypatch):
+    """Zone y has no room, so the second replica can go to no further node of zone z."""
+    spread = pod("web").label(app="a").spread("zone", select={"app": "a"}).req(cpu="1").times(2)
+    snapshot = cluster(node("n", zone="y", cpu="0"), spread, pod("other").req(cpu="1").times(100))
+    rejections, over_limit = [], vars(FirstFitPacker)["_counter_over_limit"]
+
+    def recording(*arguments):
+        rejections.append(counter := over_limit(*arguments))
+        return counter
+
+    monkeypatch.setattr(FirstFitPacker, "_counter_over_limit", recording)
+    problem = ProvisioningProblem(snapshot, one_group(**{ZONE: "z"}), OPTIONS, apply_changes)
+    limits = PurchaseLimits(problem.catalogue, None)
+    estimate = Estimator(problem, sample_offers(problem), limits).choose_purchase("price")
+    assert (estimate.counts, len(estimate.node_by_pod)) == ((51,), 101)
+    assert sum(map(bool, rejections)) <= 3
 
 
 @pytest.mark.parametrize("extended, finishes", [(None, False), (Deadline(20), False), (Deadline(60), True)])
@@ -246,15 +273,45 @@ def test_output_never_takes_more_than_half_of_the_remaining_time():
         assert timetable.before_output == Deadline(16)
 
 
-def test_consolidation_points_to_provision_if_it_had_no_time_for_many_pending_pods(monkeypatch):
-    monkeypatch.setattr(consolidation_search, "_MANY_PENDING_PODS", 3)
+def test_consolidation_places_the_pending_pods_without_baseline_or_search(monkeypatch):
     monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
-    snapshot = cluster(node("n", cpu="2"), pod("p").owned().req(cpu="2").times(3))
+    monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
+    workloads = (pod(name).owned(f"ReplicaSet/{name}").req(cpu="1").times(2) for name in ("web", "api"))
+    snapshot = cluster(node("n", cpu="2").label(size="s"), *workloads)
+    answer = consolidate(snapshot, one_group(), apply_changes, options=OPTIONS)
+    assert (answer.waiting, answer.optimal.price, answer.notes) == ((), 2, (UNFINISHED,))
+    assert not answer.optimal.exposure.workloads
+
+
+def test_consolidation_without_time_keeps_the_empty_nodes_that_pending_pods_need(monkeypatch):
+    """Indexing alone exceeds the limit, so nothing is bought."""
+    now, build = [0.0], PurchaseRound.__init__
+
+    def slow(*arguments):
+        now[0] += 30
+        build(*arguments)
+
+    monkeypatch.setattr(PurchaseRound, "__init__", slow)
+    monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
+    nodes = [node(f"n{n}", cpu="2").label(size="s") for n in range(3)]
+    snapshot = cluster(*nodes, pod("p").owned().req(cpu="2").times(200))
+    with use_clock(lambda: now[0]):
+        answer = consolidate(snapshot, one_group(), apply_changes, options=replace(OPTIONS, time_limit=10))
+    assert (answer.optimal.returned, len(answer.optimal.bindings)) == ((), 3)
+    assert "which `provision` does faster without --consolidate" in answer.notes[0]
+    assert "indexing 30.0 s" in answer.notes[1]
+
+
+def test_consolidation_does_not_start_from_part_of_a_gang(monkeypatch):
+    """The estimator knows no gangs, and places two of the three members."""
+    monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
+    monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
     groups = [{"name": "small", "price": 1, "max": 1, "template": {"allocatable": {"cpu": "2"}}}]
     catalogue = read_catalogue("groups.yaml", {"kind": "NodeGroups", "nodeGroups": groups})
+    members = pod("member").owned().req(cpu="2").member("g").times(3)
+    snapshot = cluster(node("n", cpu="3"), group("g", gang=3), members, pod("single").owned().req(cpu="1"))
     answer = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
-    assert answer.waiting
-    assert "which `provision` does faster without --consolidate" in answer.notes[0]
+    assert [binding.pod for binding in answer.optimal.bindings] == ["default/single"]
 
 
 def test_the_summary_of_pending_pods_says_that_greedy_exceeded_the_limit(monkeypatch):

@@ -109,6 +109,7 @@ def move_cluster_from(
     like : MoveCluster, optional
         The result for the same cluster with other nodes or pending pods, whose replacements are reused.
     """
+    watch("creating the replacements of movable pods")
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
     on_selected_nodes = frozenset(selected)

@@ -18,7 +18,7 @@ from ....models.inputs.purchases import PRICE_SCALE
 from ....models.lifecycle.daemons import is_daemon
 from ....models.memory import collection_paused
 from ....models.moves import MoveOptions
-from ....models.progress import ignore_progress
+from ....models.progress import FINISHING_PHASE, ignore_progress
 from ....models.results.consolidation import Consolidation, ConsolidationPlan
 from ....models.results.rebalance import KeptNode, Protected
 from ....solver.deadline import Deadline
@@ -105,6 +105,7 @@ def consolidate(
         return variant_result.optimal.tiers
 
     def document() -> Consolidation:
+        watch(FINISHING_PHASE)
         with collection_paused():
             answer = _document(snapshot, catalogue, search_state, baseline, solve_variant, timetable, watch)
         return timed(answer)

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....solver.deadline import OutOfTime
-from ..provision.estimate import Estimator
-from ..provision.sample import sample_offers
 from .document import plan_document
 from .one_by_one import one_by_one
 from .state import PurchasePlan
@@ -19,7 +16,6 @@ if TYPE_CHECKING:
     from ....models.progress import ProgressListener
     from ....models.results.consolidation import ConsolidationPlan
     from ....solver.deadline import Deadline
-    from ..provision.order import PurchaseLimits
     from ..provision.trial import Counts
     from .round import ConsolidationRequest, PurchaseRound
 
@@ -29,13 +25,10 @@ class Baseline(NamedTuple):
 
     Attributes
     ----------
-    autoscaler_purchase : tuple of int
-        The nodes that the cluster autoscaler would buy for the pending pods. The baseline starts from those.
     is_finished : bool
         Whether it has visited every node.
     """
 
-    autoscaler_purchase: Counts
     counts: Counts
     moves: tuple[Move, ...]
     costs: tuple[int, ...]
@@ -45,26 +38,25 @@ class Baseline(NamedTuple):
 
 def run_baseline(
     request: ConsolidationRequest,
-    limits: PurchaseLimits,
+    minimum: Counts,
+    start: PurchaseRound,
     round_after: Callable[[Counts], PurchaseRound],
     end_of_replacing: Deadline,
     deadline: Deadline,
     listener: ProgressListener,
 ) -> Baseline:
-    """Provision like an autoscaler, and then run `one_by_one`, which gets the two deadlines."""
-    provisioning, purchase = request.provisioning, limits.minimum
-    start = None
-    with suppress(OutOfTime), deadline.enforced():
-        if provisioning.pending and provisioning.catalogue.offers:
-            estimator = Estimator(provisioning, sample_offers(provisioning), limits)
-            purchase = estimator.choose_purchase("price").counts
-        start = round_after(purchase), round_after(purchase).greedy_moves(deadline)
-    if start is None:
-        plan, is_finished = PurchasePlan.of(round_after(limits.minimum), ()), False
+    """Run kube-scheduler after the autoscaler's purchase, and then `one_by_one` with the two deadlines.
+
+    If kube-scheduler does not finish, the plan has only the `minimum` purchase.
+    """
+    try:
+        bindings = start.greedy_moves(deadline)
+    except OutOfTime:
+        plan, is_finished = PurchasePlan.of(round_after(minimum), ()), False
     else:
-        round_, moves, is_finished = one_by_one(request, *start, round_after, end_of_replacing, deadline)
+        round_, moves, is_finished = one_by_one(
+            request, start, bindings, round_after, end_of_replacing, deadline
+        )
         plan = PurchasePlan.of(round_, moves)
     document = plan_document(request, plan, None, listener)
-    return Baseline(
-        purchase, plan.purchase_round.counts, plan.outcome.moves, plan.costs, document, is_finished
-    )
+    return Baseline(plan.purchase_round.counts, plan.outcome.moves, plan.costs, document, is_finished)

@@ -31,7 +31,7 @@ _MAX_FIRST_SHARE: Final = 0.9
 # The search for moves that follows gets this share of the remaining time.
 _MOVES_SHARE: Final = 0.15
 # A turn builds about this many rounds.
-TRIALS_PER_TURN: Final = 6
+_TRIALS_PER_TURN: Final = 6
 # The most nodes by which a random set differs from those that the best plan removes.
 _MAX_CHANGED_NODES: Final = 4
 # It gives up after this many sets without a better plan, plus as many as it had tried before the last one.
@@ -68,7 +68,7 @@ class Provisioning(Method):
     def applies(self, tier: int) -> bool:
         """Whether there is time for a turn. It works on the placed pods and the price at once."""
         state, provisioning = self.state, self.state.request.provisioning
-        has_time = state.deadline.remaining > TRIALS_PER_TURN * state.trial_seconds
+        has_time = state.deadline.remaining > _TRIALS_PER_TURN * state.trial_seconds
         is_first_open = tier <= len(provisioning.levels) and not any(state.gaps()[:tier])
         return has_time and is_first_open and bool(provisioning.catalogue.offers)
 

@@ -1,8 +1,9 @@
 """Search for the cheapest consolidation.
 
-The baseline (`one_by_one`) gives a first plan. Four methods then take turns under the solver's scheduler:
-the aggregate relaxation, a search for moves, provisioning, and CP-SAT on the master problem. A *purchase*
-(`Counts`) is a number of new nodes for each offer. It is evaluated by searching for moves with those nodes.
+The autoscaler's estimate (`first_plan`) and the baseline (`one_by_one`) give the first plans. Four methods
+then take turns under the solver's scheduler: the aggregate relaxation, a search for moves, provisioning, and
+CP-SAT on the master problem. A *purchase* (`Counts`) is a number of new nodes for each offer. It is evaluated
+by searching for moves with those nodes.
 
 A `tier` is an index into `state.names`, and the tiers *above* it are the more important ones. A tier is
 *closed* once the best plan attains its bound, and *open* until then; its entry in `state.gaps()` is the
@@ -31,7 +32,8 @@ from ..joint_search import JointModel
 from ..provision.order import PurchaseLimits
 from ..second_opinion import schedule_and_challenge
 from .baseline import Baseline, run_baseline
-from .provisioned import TRIALS_PER_TURN, Provisioning
+from .first_plan import autoscaler_estimate, keep_estimate_if_best
+from .provisioned import Provisioning
 from .relaxation import first_bounds, proposed_purchases, relaxation_of
 from .round import PurchaseRound
 from .state import ConsolidationState, PurchasePlan
@@ -56,9 +58,6 @@ _TRIALS_FOR_WAITING: Final = 0.3  # the first bounds take this much longer than 
 _TRIALS_FOR_SAMPLE: Final = 6  # with less time left, the sample is not built for further bounds
 # From this many pods, the first bounds and the baseline each get a process.
 _MIN_FORKED_PODS: Final = 5_000
-# With this many pending pods, the relaxation's purchase leaves many of them pending, so provisioning goes
-# first, and the time limit must allow for it.
-_MANY_PENDING_PODS: Final = 5_000
 # Successive nodes of the baseline try the same replacements.
 _CACHED_ROUNDS: Final = 8
 
@@ -76,7 +75,6 @@ def search(
     provisioning = request.provisioning
     limits, n_pods = PurchaseLimits(provisioning.catalogue, budget=None), len(provisioning.snapshot.pods)
     forked = is_worth_forking(provisioning.options, n_pods) and n_pods >= _MIN_FORKED_PODS
-    begin("one node at a time")
     with ExitStack() as processes:
         bounds = processes.enter_context(prefetching(partial(first_bounds, request, limits), forked=forked))
         state = _first_state(request, limits, timetable, begin, listener)
@@ -86,10 +84,19 @@ def search(
         def round_after(counts: Counts) -> PurchaseRound:
             return unchanged if counts == unchanged.counts else cached(counts)
 
+        estimate = autoscaler_estimate(state, timetable)
+        start = round_after(estimate.counts)
+        begin("one node at a time")
         end_of_replacing = state.deadline.fraction(_REPLACING_SHARE).reserving(state.trial_seconds)
         deadlines = end_of_replacing, baseline_deadline(state.deadline, forked=forked)
         compute = partial(
-            run_baseline, request, limits, round_after, *deadlines, ignore_progress if forked else listener
+            run_baseline,
+            request,
+            limits.minimum,
+            start,
+            round_after,
+            *deadlines,
+            ignore_progress if forked else listener,
         )
         prefetch = processes.enter_context(prefetching(compute, forked=forked))
         purchases: list[Counts] = []
@@ -99,7 +106,7 @@ def search(
             if baseline.costs < state.best.costs:
                 state.keep_if_best(PurchasePlan.of(round_after(baseline.counts), baseline.moves))
             cached.cache_clear()
-            purchases.extend(dict.fromkeys((baseline.autoscaler_purchase, baseline.counts)))
+            purchases.extend(dict.fromkeys((estimate.counts, baseline.counts)))
             state.update_deadline = lambda: None
 
         if forked:
@@ -107,20 +114,18 @@ def search(
             state.update_deadline = lambda: take_baseline() if prefetch.is_ready else None
         else:
             take_baseline()
+        if estimate.node_by_pod:
+            keep_estimate_if_best(state, estimate, start, timetable)
         schedule_and_challenge(state, methods(state, purchases))
         if state.first_bounds is not None and not state.interrupted:
             _take_first_bounds(state)
         take_baseline()
-    has_tried = state.places_max_pods or state.tally(Provisioning.name).turns
-    if _has_many_pending_pods(request) and not (has_tried or state.interrupted):
+    timetable.end_search()
+    if not (estimate.is_finished or state.places_max_pods):
         timetable.omit("buy nodes for all pending pods, which `provision` does faster without --consolidate")
     if not prefetch.result().is_finished:
         timetable.omit(UNFINISHED)
     return state, prefetch.result()
-
-
-def _has_many_pending_pods(request: ConsolidationRequest) -> bool:
-    return len(request.provisioning.pending) >= _MANY_PENDING_PODS
 
 
 def _first_state(
@@ -134,9 +139,8 @@ def _first_state(
     provisioning, start = request.provisioning, timetable.elapsed
     unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
     timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
-    trials = TRIALS_PER_TURN if _has_many_pending_pods(request) else FIRST_PLAN_PER_INDEXING
     timetable.expect(
-        first_plan_seconds=trials * trial_seconds,
+        first_plan_seconds=FIRST_PLAN_PER_INDEXING * trial_seconds,
         output_seconds=output_seconds(unchanged.purchase_round.move_round, trial_seconds),
     )
     seconds = search_seconds(timetable) - timetable.elapsed
@@ -163,8 +167,7 @@ def methods(state: ConsolidationState, purchases: list[Counts]) -> list[Method]:
     joint_model = JointModel(state)
     moves, provisioning = PurchaseMoves(state, purchases), Provisioning(state, joint_model)
     # The relaxation's purchases make use of moves, whereas provisioning packs new nodes better.
-    is_first = provisioning.pending_share > 0.5 or _has_many_pending_pods(state.request)
-    planning = (provisioning, moves) if is_first else (moves, provisioning)
+    planning = (provisioning, moves) if provisioning.pending_share > 0.5 else (moves, provisioning)
     return [AggregateBounds(state, purchases), *planning, joint_model]
 
 

@@ -54,12 +54,13 @@ class PurchasePlan:
     has_preferences: bool = False  # whether the search has already applied them
 
     @classmethod
-    def of(cls, round_: PurchaseRound, moves: Sequence[Move]) -> PurchasePlan:
+    def of(
+        cls, round_: PurchaseRound, moves: Sequence[Move], *, has_preferences: bool = False
+    ) -> PurchasePlan:
         """Evaluate some moves."""
         outcome, end = outcome_of(round_.problem, moves)
-        return cls(
-            round_, outcome, value_of(round_.move_round.cluster, round_.move_round.mobility, outcome, end)
-        )
+        value = value_of(round_.move_round.cluster, round_.move_round.mobility, outcome, end)
+        return cls(round_, outcome, value, has_preferences)
 
     @property
     def tiers(self) -> tuple[TierValue, ...]:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.inputs.purchases import PRICE_SCALE
 from ....models.memory import collection_paused
-from ....models.progress import ignore_progress
+from ....models.progress import FINISHING_PHASE, ignore_progress
 from ....models.results.provision import (
     Heuristic,
     Provision,
@@ -86,6 +86,7 @@ def provision(
     options = options or SolveOptions()
 
     def document(result: PurchaseResult) -> Provision:
+        watch(FINISHING_PHASE)
         with collection_paused():
             answer = _document(snapshot, provisioning, result, max_price, owned, timetable)
         return answer.model_copy(
@@ -101,6 +102,7 @@ def provision(
         catalogue = remaining_offers(catalogue, owned)
         provisioning = ProvisioningProblem(snapshot, catalogue, options, change, progress, watch)
         result = search(provisioning, max_price, timetable.end, begin, timetable=timetable)
+        timetable.end_search()
         premises = purchase_premises(provisioning, max_price)
         return with_certificates(document(result), snapshot, premises, 0, options.time_limit, try_proposal)
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 from ....encoders.build import build_problem
 from ....models.memory import bulk_allocation, collection_paused
 from ....models.plan import Stats, Tier
-from ....models.progress import ProgressListener, ignore_progress
+from ....models.progress import FINISHING_PHASE, ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Rebalance
 from ....models.tiers import SCORES
 from ....solver.backends.interrupts import run_to_the_end
@@ -130,8 +130,10 @@ def rebalance(
         if frontier and not state.interrupted:
             deadline = Deadline(start + search_limit)
             points = search_frontier(problem, search, [baseline.outcome], options, deadline, watch)
+        timetable.end_search()
 
         def finished() -> Rebalance:
+            watch(FINISHING_PHASE)
             with collection_paused():
                 answer, interrupted = run_to_the_end(
                     lambda: _build_answer(snapshot, request, round_, state, baseline, timetable, watch)

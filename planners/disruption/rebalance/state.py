@@ -171,10 +171,12 @@ class MoveState(PlannerState):
         self.offer(outcome, end, may_be_invalid=True)
         return [pod for pod in target.victims if pod not in outcome.victims]
 
-    def offer_final_state(self, targets: Mapping[str, str], unused: Collection[str]) -> None:
+    def offer_final_state(
+        self, targets: Mapping[str, str], unused: Collection[str], deadline: Deadline = NEVER
+    ) -> None:
         """Offer a plan that empties the `unused` nodes, and one that takes pods to their `targets`, by name.
 
-        The pods go in the given order if that is valid, or else in another.
+        The pods go in the given order if that is valid, or else in another that is found before `deadline`.
         """
         problem, cluster = self.problem, self.problem.cluster
         assert problem.mobility is not None
@@ -196,7 +198,7 @@ class MoveState(PlannerState):
         else:
             places = Counter((class_of[move.pod], move.node) for move in moves if isinstance(move, Bind))
             victims = [move.pod for move in moves if isinstance(move, Leave)]
-            self.offer_placement(victims, places, NEVER, in_use)
+            self.offer_placement(victims, places, deadline, in_use)
 
     @property
     def _order_seconds(self) -> float:
