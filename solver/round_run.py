@@ -381,6 +381,8 @@ class RoundRun:
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the time reserved for building the plan is left."""
         cluster, is_late = self._cluster, self._late_baseline is not None
+        if is_late:  # the first turn takes long enough to need a phase
+            self._listener("searching for a first plan")
         candidate = Outcome() if is_late else self.baseline.result().outcome
         if known is not None and (
             is_late

@@ -86,8 +86,13 @@ def new_relaxation(
     return NodeRelaxation(model, kernel, seed)
 
 
-def bound_open_tiers(relaxation: NodeRelaxation, incumbent: Incumbent, deadline: Deadline) -> None:
-    """Bound each open tier by the node relaxation, given the best plan's values above it."""
+def bound_open_tiers(
+    relaxation: NodeRelaxation, incumbent: Incumbent, deadline: Deadline, *, only_first_bounds: bool = False
+) -> None:
+    """Bound each open tier by the node relaxation, given the best plan's values above it.
+
+    With `only_first_bounds`, the work on a tier ends once its linear form is nearly solved.
+    """
     model = relaxation.model
     start = assignment_of(model, incumbent.best)
     names = model.costs.names[:-1]  # the relaxation does not describe `fallback`
@@ -96,6 +101,8 @@ def bound_open_tiers(relaxation: NodeRelaxation, incumbent: Incumbent, deadline:
     ]
 
     def gap(k: int) -> int:
+        if only_first_bounds and relaxation.has_first_bound(costs[:k]):
+            return 0
         return abs(incumbent.value(names[k]) - (incumbent.bound(names[k]) or 0))
 
     spent = {k: 0.0 for k in range(len(names)) if gap(k)}

@@ -29,6 +29,8 @@ BoundsSoFar = tuple[dict[str, Bound], list[str], MethodStats]
 FINAL_BOUNDS: Final = "final bounds"
 # The share of the time for raising bounds. The rest is for their certificates.
 _RAISING_SHARE: Final = 0.75
+# The share that tiers without a first bound may take before any certificate.
+_FIRST_BOUNDS_SHARE: Final = 0.5
 
 
 class FinalBounds(NamedTuple):
@@ -63,7 +65,7 @@ class FinalBounds(NamedTuple):
                 )
 
     def _steps(self, deadline: Deadline) -> Iterator[None]:
-        """Pause after each step. Certificates of proven tiers matter most, and those of open ones least."""
+        """Pause after each step. The order is first bounds, proofs' certificates, bounds, the others."""
         audit, incumbent = self.audit, self.incumbent
         audit.check_answer(incumbent, certify_all=False)
         yield
@@ -71,15 +73,23 @@ class FinalBounds(NamedTuple):
         has_time = self.options.tiers is None and not deadline.expired
         if has_time and not all(tier.proven for tier in tiers) and not custom_tiers(self.cluster):
             if any(tier.proven and tier.proof == "solver only" for tier in tiers):
+                yield from self._raising(deadline, _FIRST_BOUNDS_SHARE, only_first_bounds=True)
                 yield from self._certifying()
-            with containing_errors(), suppress(OutOfTime), deadline.enforced():
-                if audit.relaxation:
-                    share = _RAISING_SHARE if audit.has_time and not is_metering() else 1
-                    bound_open_tiers(audit.relaxation, incumbent, deadline.fraction(share))
-            yield
-            if not is_metering():  # under a work limit, the checks have an allowance of their own
-                audit.seconds = min(audit.seconds, deadline.remaining)
+            yield from self._raising(deadline, _RAISING_SHARE if audit.has_time and not is_metering() else 1)
         yield from self._certifying()
+
+    def _raising(
+        self, deadline: Deadline, share: float, *, only_first_bounds: bool = False
+    ) -> Iterator[None]:
+        """Raise the bounds of open tiers, for a share of the remaining time."""
+        audit = self.audit
+        with containing_errors(), suppress(OutOfTime), deadline.enforced():
+            if audit.relaxation:
+                end = deadline.fraction(share)
+                bound_open_tiers(audit.relaxation, self.incumbent, end, only_first_bounds=only_first_bounds)
+        yield
+        if not is_metering():  # under a work limit, the checks have an allowance of their own
+            audit.seconds = min(audit.seconds, deadline.remaining)
 
     def _certifying(self) -> Iterator[None]:
         """Certify bounds from the relaxation's dual values, and then with the options' certifier."""

@@ -231,6 +231,7 @@ def test_listener_receives_all_phases_in_order(tmp_path):
         "greedy, pass 1: pods",
         "finding classes: pods",
         "finding classes: classes",
+        "finishing the plan",
         "building the plan: pods",
         "replaying: steps",
     ]

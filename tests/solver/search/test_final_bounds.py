@@ -80,3 +80,19 @@ def test_ctrl_c_during_the_final_bounds_returns_the_replayed_plan(monkeypatch):
     monkeypatch.setattr(BackgroundTask, "receive", interrupt)
     plan = solved()
     assert (plan.stats.interrupted, len(plan.placed())) == (True, 4)
+
+
+def test_an_open_tier_gets_a_first_bound_before_the_certifier_can_use_up_the_time(monkeypatch):
+    bounds = []
+
+    def certify(_cluster, claims, _deadline):
+        bounds.append({tier.name: tier.bound for tier in claims.tiers}["scheduled[priority=0]"])
+        return []
+
+    monkeypatch.setattr(timetable, "_OVERLAP_SECONDS", 1_000)
+    monkeypatch.setattr(prover.Prover, "judge", lambda *_: prover.UNDECIDED)
+    monkeypatch.setattr("kubestow.api.rounds.certify", certify)
+    nodes = (node(name, cpu="4") for name in "ab")
+    pods = (pod(f"p{k}").req(cpu=f"{1900 + k}m") for k in range(7))
+    ks.solve(cluster(*nodes, *pods, pod("huge").priority(9).req(cpu="9")), workers=2, time_limit=600)
+    assert bounds[0] < 7
