@@ -283,6 +283,16 @@ def test_consolidation_places_the_pending_pods_without_baseline_or_search(monkey
     assert not answer.optimal.exposure.workloads
 
 
+def test_large_first_plan_of_a_consolidation_separates_replicas_before_the_search(monkeypatch):
+    monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
+    monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
+    monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2)
+    monkeypatch.setattr("kubestow.planners.capacity.consolidate.answer.polished", lambda state, _: state.best)
+    workloads = (pod(name).owned(f"ReplicaSet/{name}").req(cpu="1").times(2) for name in ("web", "api"))
+    answer = consolidate(cluster(*workloads), one_group(), apply_changes, options=OPTIONS)
+    assert (answer.optimal.price, answer.optimal.exposure.workloads) == (2, ())
+
+
 def test_consolidation_without_time_keeps_the_empty_nodes_that_pending_pods_need(monkeypatch):
     """Indexing alone exceeds the limit, so nothing is bought."""
     now, build = [0.0], PurchaseRound.__init__

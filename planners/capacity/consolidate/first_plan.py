@@ -8,7 +8,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ....solver.deadline import Deadline, monotonic
-from ...disruption.rebalance.final_passes import with_preferences
+from ....solver.timetable import preference_seconds
+from ...disruption.rebalance.final_passes import may_miss_final_passes, with_preferences
 from ...disruption.rebalance.search import MoveSearch
 from ...timetable import at_least_quick, is_quick
 from ..provision.estimate import Estimate, Estimator
@@ -29,10 +30,10 @@ def autoscaler_estimate(state: ConsolidationState, timetable: PlannerTimetable) 
     provisioning, start = state.provisioning, monotonic()
     if not (provisioning.pending and provisioning.catalogue.offers):
         return Estimate(state.limits.minimum, {}, is_finished=True)
-    state.announce_step("autoscaler scale-up (price)")
     plan_seconds = _TRIALS_FOR_PLAN * state.trial_seconds
     deadline = state.deadline.reserving(plan_seconds)
     estimator = Estimator(provisioning, sample_offers(provisioning), state.limits)
+    state.announce_step("autoscaler scale-up (price)")
     with (at_least_quick(deadline) if is_quick(plan_seconds) else deadline).enforced():
         estimate = estimator.choose_purchase("price")
     if not estimate.is_finished:
@@ -44,13 +45,14 @@ def keep_estimate_if_best(
     state: ConsolidationState, estimate: Estimate, round_: PurchaseRound, timetable: PlannerTimetable
 ) -> None:
     """Bind the pods to their nodes in an estimate, as far as that is valid in the round of its purchase."""
+    state.announce_step("placing the pending pods")
     search = MoveSearch(round_.problem, state.options, None, state.listener).state
     search.offer_final_state(estimate.node_by_pod, (), at_least_quick(Deadline.after(state.trial_seconds)))
-    outcome, seconds = search.incumbent.best, state.preference_seconds
+    outcome = search.incumbent.best
     plan = PurchasePlan(round_, outcome, search.incumbent.valuation)
-    if seconds and outcome.moves and plan.costs < state.best.costs:  # first fit stacks replicas on one node
-        outcome = with_preferences(round_.problem, outcome, "none", seconds, timetable)
-        plan = (
-            plan if outcome is plan.outcome else PurchasePlan.of(round_, outcome.moves, has_preferences=True)
-        )
+    # First fit stacks the replicas of a workload on one node, and this plan may remain the best.
+    if plan.costs < state.best.costs and may_miss_final_passes(round_.problem, outcome, timetable):
+        seconds = preference_seconds(timetable.time_limit)
+        if (edited := with_preferences(round_.problem, outcome, "none", seconds, timetable)) is not outcome:
+            plan = PurchasePlan.of(round_, edited.moves, has_preferences=True)
     state.keep_if_best(plan)

@@ -84,11 +84,14 @@ def _edited(
 ) -> Outcome:
     """Return the result of a pass, or the same plan if the pass would leave no time for `reordered`."""
     seconds = _pass_seconds(problem, plan, timetable)
-    return timetable.if_time(purpose, search, seconds, timetable.before_output.reserving(seconds)) or plan
+    deadline = timetable.before_output.reserving(seconds if plan.victims else 0)
+    return timetable.if_time(purpose, search, seconds, deadline) or plan
 
 
 def reordered(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> Outcome:
     """Return the plan in an order with fewer outages or batches, if one is found in time."""
+    if not plan.victims:
+        return plan
     better = timetable.if_time(
         "look for an order with fewer outages and batches",
         lambda: in_batches(problem, plan),
@@ -96,6 +99,11 @@ def reordered(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> O
         timetable.before_output,
     )
     return better or plan
+
+
+def may_miss_final_passes(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> bool:
+    """Whether a plan is so large that a late run would omit them."""
+    return not is_quick(_pass_seconds(problem, plan, timetable))
 
 
 def _pass_seconds(problem: Problem, plan: Outcome, timetable: PlannerTimetable) -> float:
