@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from .greedy_pace import GreedyPace
-from .lateness import ShortLimitNotice
+from .lateness import ShortLimitNotice, clearly_exceeds
 from .plans.greedy_baseline import greedy_outcome
 
 if TYPE_CHECKING:
@@ -94,5 +94,7 @@ class BaselineRun:
     def _expect_end_at(self, end: float) -> None:
         self.earliest_end = end
         self._notice.close()
-        if self._time.is_late_after(end - self._time.start):
+        options = self._time.options
+        limit = options.outer_time_limit or options.time_limit
+        if options.work_limit is None and clearly_exceeds(end - self._time.start, limit):
             self._notice.show(end - self._time.start)

@@ -48,8 +48,10 @@ class ShortLimitNotice:
         self._text = ""
 
     def show(self, fixed_seconds: float) -> None:
-        """Say that the limit is too short, and which one would do."""
+        """Say that the limit is too short, and which one would do, unless another notice says so."""
         self.close()
+        if URGENT_REMARK.is_set():
+            return
         self._text = (
             f"too little time for this input: --time-limit {sufficient_limit(fixed_seconds)} would do"
         )
@@ -60,6 +62,7 @@ class ShortLimitNotice:
         """Remove the remark."""
         if BACKGROUND_WORK.pop(self._text, None):
             URGENT_REMARK.clear()
+        self._text = ""
 
 
 class StageTimes:

@@ -58,7 +58,8 @@ class SolveOptions:
     limits : EvictionLimits
         Eviction limits; if set, they replace the snapshot's.
     outer_time_limit : float or None
-        The time limit of the planner that solves this round. The cost of preferences gets its share of that.
+        The time limit of the planner that solves this round. The cost of preferences gets its share of that,
+        and only that can be reported as too short.
     """
 
     time_limit: float = 60.0

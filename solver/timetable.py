@@ -67,11 +67,7 @@ class Timetable:
     @property
     def is_late(self) -> bool:
         """Whether the run has clearly exceeded its time limit."""
-        return self.is_late_after(self.elapsed)
-
-    def is_late_after(self, seconds: float) -> bool:
-        """Whether a run of some seconds clearly exceeds the time limit."""
-        return self.options.work_limit is None and clearly_exceeds(seconds, self.options.time_limit)
+        return self.options.work_limit is None and clearly_exceeds(self.elapsed, self.options.time_limit)
 
     @property
     def output_seconds(self) -> float:

@@ -18,22 +18,27 @@ import numpy as np
 
 from ...framework.build import build_cluster
 from ...framework.index.node_selection import required_mask
+from ...framework.rules.supported import require_supported
 from ...framework.rules.tolerations import tolerated_mask
 from ...framework.runs.quota_causes import quotas_after
 from ...models import tiers
 from ...models.errors import Unreplayed, is_interrupt
 from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
-from ...solver.api import solve_both_rounds, solve_greedy_round
-from ...solver.deadline import Deadline, monotonic
+from ...solver.api import solve_both_rounds
+from ...solver.deadline import Deadline, monotonic, peek_clock
+from ...solver.greedy_pace import GreedyPace
+from ...solver.lateness import clearly_exceeds, overrun_note
+from ...solver.plans.greedy_baseline import greedy_outcome
 from ..assumptions import of_fit, victim_notes
 from ..causes.grouping import grouped
 from ..causes.root_cause import root_cause
 from ..node_conditions import target_conditions
+from ..timetable import PlannerTimetable
 from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable, Iterator
 
     from ...models.eviction_limits import EvictionLimits
     from ...models.inputs.template import RoundWithCopies, Template
@@ -58,6 +63,9 @@ _GANG_SHARE: Final = 0.1
 
 # The search with ungrouped pods gets this share of the remaining time.
 _UNGROUPED_SHARE: Final = 0.5
+
+# The pods of the copies that greedy tries first, as a share of the cluster's pods.
+_FIRST_TRIAL_SHARE: Final = 1 / 8
 
 # The copies are doubled up to this many pods, however short the time limit is.
 _MIN_PODS: Final = 256
@@ -174,17 +182,16 @@ def fit(
     KubestowError
         If the round needs an unsupported feature.
     """
-    start = monotonic()
-    deadline = Deadline(start + search.time_limit)
+    timetable = PlannerTimetable(search.time_limit)
+    start = timetable.start
     # How many copies the API server would admit, for example under a ResourceQuota, and why no more.
     admitted, rejection = template.admissible_copies(snapshot)
     if request.ignore_pending:
         snapshot = replace(snapshot, pods=tuple(pod for pod in snapshot.pods if pod.spec.node_name))
     eviction_limits = search.limits if request.evict else replace(search.limits, evictions=0)
-    search = replace(search, limits=eviction_limits)
+    search = replace(search, limits=eviction_limits, outer_time_limit=search.time_limit)
     max_copies = MAX_PODS // template.size if request.most is None else request.most
     max_copies = min(max_copies, admitted)
-    n_copies = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, deadline)
     solver = _CopySolver(
         snapshot=snapshot,
         template=template,
@@ -195,7 +202,10 @@ def fit(
         listener=watch,
     )
     first_share = _GANG_SHARE if template.size > 1 else 1.0
-    solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, deadline)
+    with timetable:
+        n_copies = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, timetable)
+        trial_seconds = timetable.elapsed
+        solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, timetable.end)
     round_, optimal_round, greedy, fitting, interrupted = solved
     optimal = optimal_round.plan
     stats = optimal.stats.model_copy(
@@ -221,10 +231,21 @@ def fit(
         optimal=fitting,
         greedy=_fitting(greedy, round_, template, may_add_copies=True),
         limits=optimal.limits,
-        notes=tuple(victim_notes(snapshot, optimal, greedy)),
+        notes=(*victim_notes(snapshot, optimal, greedy), *_overrun_notes(search, timetable, trial_seconds)),
         assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
     )
+
+
+def _overrun_notes(search: SolveOptions, timetable: PlannerTimetable, trial_seconds: float) -> Iterator[str]:
+    """Yield a note if the run is late. `trial_seconds` went to `_beyond_greedy`."""
+    seconds = timetable.elapsed
+    if search.work_limit is None and clearly_exceeds(seconds, search.time_limit):
+        stages = {
+            "choosing the number of copies": trial_seconds,
+            "solving the round": seconds - trial_seconds,
+        }
+        yield overrun_note(search.time_limit, stages, "greedy", seconds)
 
 
 def _solve_until_proven(
@@ -306,28 +327,45 @@ def _beyond_greedy(
     max_copies: int,
     eviction_limits: EvictionLimits,
     listener: ProgressListener,
-    deadline: Deadline,
+    timetable: PlannerTimetable,
 ) -> int:
-    """Double the copies until greedy cannot place them all, and return their number.
+    """Return the least `FIRST_COPIES` times a power of two that greedy cannot place.
 
-    The doubling also ends at `max_copies`, or if time is short.
+    It is at most `max_copies`. If time is short, it is a number of copies that greedy can place.
     """
-    n_copies = min(max_copies, FIRST_COPIES)
+    # Each trial indexes and schedules the whole cluster, so fewer copies than these would save little.
+    n_copies = max(FIRST_COPIES, int(_FIRST_TRIAL_SHARE * len(snapshot.pods)) // template.size)
     while n_copies < max_copies:
-        round_start = monotonic()
+        start = monotonic()
         round_ = template.add_copies(replace(snapshot, limits=eviction_limits), n_copies)
-        if _copies(solve_greedy_round(round_.snapshot, watch=listener).plan, round_) < n_copies:
-            break
+        n_placed = _placed_by_greedy(round_, listener, timetable, start)
+        if n_placed < n_copies:
+            return min(FIRST_COPIES << (n_placed // FIRST_COPIES).bit_length(), max_copies)
         may_stop = n_copies * template.size >= _MIN_PODS
-        if may_stop and deadline.remaining < _DOUBLING_COST * (monotonic() - round_start):
-            break
-        n_copies = min(max_copies, 2 * n_copies)
-    return n_copies
+        if may_stop and timetable.end.remaining < _DOUBLING_COST * (monotonic() - start):
+            return n_copies
+        n_copies *= 2
+    return max_copies
 
 
-def _copies(plan: Plan, round_: RoundWithCopies) -> int:
-    """Count the copies that a plan places. A copy of a gang is placed whole or not at all."""
-    return len({round_.copy_of[pod] for pod in plan.placed() if pod in round_.copy_of})
+def _placed_by_greedy(
+    round_: RoundWithCopies, listener: ProgressListener, timetable: PlannerTimetable, start: float
+) -> int:
+    """Count the copies that greedy places. Warn if there is no time to do that again in the solved round."""
+
+    def expect_end_at(end: float) -> None:
+        timetable.warn_unless_time_for(end - peek_clock() + end - start)
+
+    cluster = build_cluster(round_.snapshot, listener)
+    require_supported(cluster)
+    outcome, _ = greedy_outcome(cluster, listener=GreedyPace(listener, expect_end_at))
+    expect_end_at(peek_clock())
+    return _copies((cluster.pods[i].key for i in outcome.placed), round_)
+
+
+def _copies(placed: Iterable[str], round_: RoundWithCopies) -> int:
+    """Count the copies among some placed pods. A copy of a gang is placed whole or not at all."""
+    return len({round_.copy_of[pod] for pod in placed if pod in round_.copy_of})
 
 
 def _fitting(
@@ -339,7 +377,7 @@ def _fitting(
     may_add_copies: bool,
 ) -> Fitting:
     """Summarise a plan's copies. `may_add_copies` means that a later round could have more copies."""
-    n_placed, n_copies = _copies(plan, round_), len(round_.copies)
+    n_placed, n_copies = _copies(plan.placed(), round_), len(round_.copies)
     bound = None
     if plan.scheduler == "optimal":
         bounds = (_bound(plan, template), None if ungrouped is None else ungrouped.max_gangs(plan, template))

@@ -80,3 +80,16 @@ def test_search_ends_earlier_if_decoding_is_slow():
         run.baseline.task = SimpleNamespace(is_busy=True, close=lambda: None)
         ends = [run._end_of_search(None, seconds).at for seconds in (1, 2)]  # noqa: SLF001
     assert ends[0] - ends[1] == pytest.approx(8)
+
+
+def test_a_planners_round_does_not_report_its_share_of_the_limit_as_too_short():
+    now, seen = [0.0], set()
+
+    def three_seconds_per_pod(phase, done=0, total=0):
+        if phase.startswith("greedy, pass 1"):
+            now[0] = 3.0 * done
+            seen.update(text for text in BACKGROUND_WORK if "limit" in text)
+
+    with use_clock(lambda: now[0]):
+        api.solve(TEN_PODS, replace(OPTIONS, time_limit=10, outer_time_limit=60), watch=three_seconds_per_pod)
+    assert (now[0] > 20, seen) == (True, set())

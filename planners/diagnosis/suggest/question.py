@@ -111,7 +111,8 @@ def suggest(
     if solve_options.limits:  # move the eviction limits into the snapshot, so that every trial has them
         snapshot = replace(snapshot, limits=solve_options.limits)
     solve_options = replace(solve_options, limits=EvictionLimits(), prefer="none")
-    first_options = replace(solve_options, time_limit=_FIRST_ROUND_SHARE * solve_options.time_limit)
+    limit = solve_options.time_limit
+    first_options = replace(solve_options, time_limit=_FIRST_ROUND_SHARE * limit, outer_time_limit=limit)
     before = solve_round(snapshot, first_options, progress, watch=watch)
     note_unchecked(before.plan)
     placed = before.plan.placed()

@@ -14,9 +14,12 @@ from support.oracle.exhaustive import best_plan
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.inputs.template import Template
+from kubestow.models.progress import BACKGROUND_WORK
 from kubestow.planners.capacity.fit import FIRST_COPIES, FitOptions, fit
 from kubestow.planners.capacity.fit_gangs import can_ungroup
 from kubestow.solver.api import solve_both_rounds
+from kubestow.solver.deadline import use_clock
+from kubestow.solver.plans.greedy_baseline import greedy_outcome
 
 EVICT = FitOptions(evict=True)
 
@@ -277,3 +280,34 @@ def test_ctrl_c_while_a_later_round_is_set_up_keeps_the_earlier_round(monkeypatc
         pytest.fail("the first round was discarded")
     assert (answer.tried, answer.optimal.copies, answer.greedy.copies) == (2, 2, 2)
     assert (answer.stats.interrupted, answer.optimal.proven) == (True, False)
+
+
+@pytest.mark.parametrize("free_cpus, tried", [(3, 16), (16, 32), (70, 128)])
+def test_greedy_runs_once_if_few_copies_fit_into_a_large_cluster(monkeypatch, free_cpus, tried):
+    runs = []
+    monkeypatch.setattr(
+        "kubestow.planners.capacity.fit.greedy_outcome",
+        lambda *args, **keywords: runs.append(1) or greedy_outcome(*args, **keywords),
+    )
+    snapshot = cluster(node("n", cpu=str(free_cpus), pods="1000"), pod("running").on("n").times(800))
+    answer = fit(snapshot, ONE, FitOptions(), OPTIONS)
+    assert (answer.optimal.copies, answer.optimal.proven, answer.tried) == (free_cpus, True, tried)
+    assert len(runs) == 1
+
+
+def test_short_limit_is_announced_and_noted_once(monkeypatch):
+    now, remarks = [0.0], set()
+
+    def slow_greedy(*args, **keywords):
+        now[0] += 20
+        return greedy_outcome(*args, **keywords)
+
+    def watch(*_):
+        remarks.update(text for text in BACKGROUND_WORK if "limit" in text)
+
+    monkeypatch.setattr("kubestow.planners.capacity.fit.greedy_outcome", slow_greedy)
+    with use_clock(lambda: now[0]):
+        answer = fit(EMPTY, ONE, FitOptions(), replace(OPTIONS, time_limit=10), watch=watch)
+    assert remarks == {"too little time for this input: --time-limit 80 would do"}
+    [note] = answer.notes
+    assert note.startswith("the time limit of 10 s was exceeded: choosing the number of copies 20.0 s")
