@@ -10,6 +10,9 @@ BACKGROUND_WORK: Final[dict[str, Callable[[], bool]]] = {}
 URGENT_REMARK: Final = threading.Event()
 """Set while `BACKGROUND_WORK` has a remark that should not wait for the first progress line."""
 
+REPLACEMENTS_PHASE: Final = "creating the replacements of movable pods"
+"""The phase between the two indexes of a round in which pods move."""
+
 FINISHING_PHASE: Final = "finishing the plan"
 """The phase that follows a search."""
 

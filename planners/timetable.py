@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Final, TypeVar
 
+from ..models.progress import REPLACEMENTS_PHASE
 from ..solver.deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..solver.lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, overrun_note, sufficient_limit
 from ..solver.work import is_metering
@@ -12,8 +13,12 @@ from ..solver.work import is_metering
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ..models.progress import ProgressListener
+
 T = TypeVar("T")
 
+# The rest of a round of moves, its first plan and its output, as a multiple of the time to index the input.
+_MOVES_PER_INPUT_INDEX: Final = 6.0
 # A step of at most this length runs however late it is, so that small answers are always complete.
 _QUICK_SECONDS: Final = 1.5
 
@@ -75,11 +80,23 @@ class PlannerTimetable:
         self.warn_unless_time_for(first_plan_seconds)
 
     def warn_unless_time_for(self, seconds: float) -> None:
-        """Say that the limit is too short, unless some more seconds of search and the output fit."""
+        """Say that the limit is too short, unless some more seconds and the output fit; or take that back."""
         needed_seconds = self.elapsed + seconds + self._full_output_seconds
-        if needed_seconds > max(self.time_limit, LATE_SECONDS, self._needed_seconds) and not is_metering():
-            self._needed_seconds = needed_seconds
+        is_short = needed_seconds > max(self.time_limit, LATE_SECONDS) and not is_metering()
+        self._needed_seconds = needed_seconds if is_short else 0.0
+        self._notice.close()
+        if is_short:
             self._notice.show(needed_seconds)
+
+    def watching_moves(self, listener: ProgressListener) -> ProgressListener:
+        """Wrap the listener of a first round of moves, to warn once the input alone has been indexed."""
+
+        def watch(phase: str, done: int = 0, total: int = 0) -> None:
+            listener(phase, done, total)
+            if phase == REPLACEMENTS_PHASE and not self._start_of_search:
+                self.warn_unless_time_for(_MOVES_PER_INPUT_INDEX * self.elapsed)
+
+        return watch
 
     def end_search(self) -> None:
         """Record that the search has ended, for the note about a late run."""

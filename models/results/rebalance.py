@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 from ..certificate import Certificate, Premises
 from ..moves import Move, MoveStep
@@ -15,6 +15,9 @@ MoveGoal = Literal["admit", "free-nodes", "cheapest", "spread", "pack", "skew"]
 """The goal of the moves (docs/rebalance.md)."""
 
 GOALS: tuple[MoveGoal, ...] = ("admit", "free-nodes", "cheapest", "spread", "pack", "skew")
+
+APPLYING_PREFERENCES: Final = "apply the pods' preferences"
+"""How a note names the search for preferences, if there was no time for it."""
 
 
 class Unmovable(PlanModel):

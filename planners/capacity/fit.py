@@ -329,10 +329,7 @@ def _beyond_greedy(
     listener: ProgressListener,
     timetable: PlannerTimetable,
 ) -> int:
-    """Return the least `FIRST_COPIES` times a power of two that greedy cannot place.
-
-    It is at most `max_copies`. If time is short, it is a number of copies that greedy can place.
-    """
+    """Return a number of copies that greedy cannot place, unless time is short or it is `max_copies`."""
     # Each trial indexes and schedules the whole cluster, so fewer copies than these would save little.
     n_copies = max(FIRST_COPIES, int(_FIRST_TRIAL_SHARE * len(snapshot.pods)) // template.size)
     while n_copies < max_copies:
@@ -340,7 +337,8 @@ def _beyond_greedy(
         round_ = template.add_copies(replace(snapshot, limits=eviction_limits), n_copies)
         n_placed = _placed_by_greedy(round_, listener, timetable, start)
         if n_placed < n_copies:
-            return min(FIRST_COPIES << (n_placed // FIRST_COPIES).bit_length(), max_copies)
+            # The optimum may place more, and a large cluster has no time for another round.
+            return min(FIRST_COPIES << (2 * n_placed // FIRST_COPIES).bit_length(), n_copies)
         may_stop = n_copies * template.size >= _MIN_PODS
         if may_stop and timetable.end.remaining < _DOUBLING_COST * (monotonic() - start):
             return n_copies

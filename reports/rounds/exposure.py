@@ -6,10 +6,13 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
+from ...models.results.rebalance import APPLYING_PREFERENCES
 from ..terminal.output import section
 from ..terminal.text import count, listed
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from rich.console import RenderableType
 
     from ...models.plan import Comparison, Exposure
@@ -30,9 +33,10 @@ def exposure_lines(exposure: Exposure | None, *, is_searched: bool = True) -> li
     ]
 
 
-def exposure_warnings(exposure: Exposure | None) -> list[RenderableType]:
-    """Return the `exposure_lines` below a planner's headline."""
-    return [Text(f"  {line}", "yellow") for line in exposure_lines(exposure)]
+def exposure_warnings(exposure: Exposure | None, notes: Sequence[str] = ()) -> list[RenderableType]:
+    """Return the `exposure_lines` below a planner's headline. `notes` may say that it did not search."""
+    is_searched = not any(APPLYING_PREFERENCES in note for note in notes)
+    return [Text(f"  {line}", "yellow") for line in exposure_lines(exposure, is_searched=is_searched)]
 
 
 def _losses(comparison: Comparison) -> dict[str, tuple[int, int]]:

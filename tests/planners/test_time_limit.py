@@ -17,7 +17,7 @@ from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.checkpoints import checkpoint
 from kubestow.models.kubernetes.label_selectors import CompiledSelector
-from kubestow.models.progress import BACKGROUND_WORK
+from kubestow.models.progress import BACKGROUND_WORK, REPLACEMENTS_PHASE
 from kubestow.planners import spare_core
 from kubestow.planners.apply import execution
 from kubestow.planners.apply.execution import execution_in_time
@@ -86,6 +86,45 @@ def test_short_limit_is_announced_early_and_noted_afterwards():
             "finishing 3.5 s; indexing, a first plan and the replay always finish, so raise the limit to 50 s"
         )
     assert not any("too little time" in text for text in BACKGROUND_WORK)
+
+
+@pytest.mark.parametrize("limit, is_announced", [(5, True), (200, False)])
+@pytest.mark.parametrize("planner", ["rebalance", "consolidate"])
+def test_short_limit_is_announced_before_the_second_index(planner, limit, is_announced):
+    now, remarks, options = [0.0], [], replace(OPTIONS, time_limit=limit)
+
+    def watch(phase, done=0, total=0):
+        if phase == REPLACEMENTS_PHASE and not now[0]:
+            now[0] = 10
+        elif now[0]:
+            remarks.append(any("--time-limit 140 would do" in text for text in BACKGROUND_WORK))
+
+    with use_clock(lambda: now[0]):
+        if planner == "rebalance":
+            api.rebalance(half_empty(), FREE_NODES, options, watch=watch)
+        else:
+            consolidate(half_empty(), one_group(), apply_changes, options=options, watch=watch)
+    assert remarks[0] is is_announced
+
+
+def test_warning_is_taken_back_if_a_later_estimate_fits():
+    with use_clock(lambda: 0.0), PlannerTimetable(20) as timetable:
+        timetable.warn_unless_time_for(30)
+        timetable.warn_unless_time_for(10)
+        timetable.omit("a")
+        assert not any("too little time" in text for text in BACKGROUND_WORK)
+        assert timetable.notes() == ("the time limit left no time to a",)
+
+
+@pytest.mark.parametrize("has_time", [True, False])
+def test_report_claims_a_search_for_separate_replicas_only_if_there_was_one(monkeypatch, has_time):
+    if not has_time:
+        monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
+    snapshot = cluster(pod("web").owned("ReplicaSet/web").req(cpu="1").times(2))
+    answer = consolidate(snapshot, one_group(), apply_changes, options=OPTIONS)
+    lines = [getattr(line, "plain", "") for line in consolidation_report(answer).renderables]
+    [warning] = (line for line in lines if "All replicas" in line)
+    assert ("No equally good plan" in warning) is has_time
 
 
 def test_unfinished_rebalancing_baseline_is_noted(monkeypatch):

@@ -16,7 +16,7 @@ from ....models.lifecycle.moving_groups import with_movable_groups
 from ....models.lifecycle.operator_budgets import migrating_pods, with_opened_budgets
 from ....models.lifecycle.replacements import WithReplacements, with_replacements
 from ....models.memory import bulk_allocation
-from ....models.progress import ProgressListener, ignore_progress
+from ....models.progress import REPLACEMENTS_PHASE, ProgressListener, ignore_progress
 from ...build import build_cluster
 from ...rules.movable import Movable, atomic_units, movable, quota_limits, restart_sets
 from .drain_spread import DrainSpread
@@ -109,7 +109,7 @@ def move_cluster_from(
     like : MoveCluster, optional
         The result for the same cluster with other nodes or pending pods, whose replacements are reused.
     """
-    watch("creating the replacements of movable pods")
+    watch(REPLACEMENTS_PHASE)
     pods, names = before.pods, before.node_names
     selected = {i for i in before.bound if among(pods[i].key, names[pods[i].initial_node])}
     on_selected_nodes = frozenset(selected)

@@ -217,9 +217,11 @@ def build_request(
     pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or not is_daemon(pod))
     owned = owned_nodes(snapshot, catalogue, group_label)
     remaining = remaining_offers(catalogue, owned)
-    # `probes` is how many nodes of each offer are built to test whether their DaemonSet pods fit.
+    # `probes` is how many nodes of each offer are built to test whether their DaemonSet pods fit. The
+    # estimate for pending pods reuses two, and the relaxation one.
+    probes = 1 if all(pod.spec.node_name for pod in pods) else 2
     provisioning = ProvisioningProblem(
-        replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=1
+        replace(snapshot, pods=pods), remaining, options, change, listener=listener, probes=probes
     )
     group_minimums = {group.name: group.minimum for group in catalogue.limits}
     return ConsolidationRequest(provisioning, owned, group_minimums, moves)

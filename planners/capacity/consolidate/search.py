@@ -99,14 +99,16 @@ def search(
             ignore_progress if forked else listener,
         )
         prefetch = processes.enter_context(prefetching(compute, forked=forked))
-        purchases: list[Counts] = []
+        # If the pending pods need new nodes, their round is built already, and goes first.
+        purchases = [] if start is unchanged else [estimate.counts]
 
         def take_baseline() -> None:
             baseline = prefetch.result()
             if baseline.costs < state.best.costs:
                 state.keep_if_best(PurchasePlan.of(round_after(baseline.counts), baseline.moves))
             cached.cache_clear()
-            purchases.extend(dict.fromkeys((estimate.counts, baseline.counts)))
+            untried = (estimate.counts, baseline.counts) if start is unchanged else (baseline.counts,)
+            purchases.extend(counts for counts in dict.fromkeys(untried) if counts not in purchases)
             state.update_deadline = lambda: None
 
         if forked:
@@ -137,7 +139,8 @@ def _first_state(
 ) -> ConsolidationState:
     """Return the state whose plan buys only what the groups' minimum sizes require, and moves nothing."""
     provisioning, start = request.provisioning, timetable.elapsed
-    unchanged = PurchasePlan.of(PurchaseRound(request, limits.minimum, listener), moves=())
+    round_ = PurchaseRound(request, limits.minimum, timetable.watching_moves(listener))
+    unchanged = PurchasePlan.of(round_, moves=())
     timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
     timetable.expect(
         first_plan_seconds=FIRST_PLAN_PER_INDEXING * trial_seconds,
@@ -216,8 +219,8 @@ class AggregateBounds(AggregateMethod):
         is_first_turn = not self._bounded
         if state.first_bounds is not None:
             self._bounded.add(state.costs[:tier])
-            # There may be time for only one purchase, so the larger one goes first.
-            self._purchases[:0] = reversed(_take_first_bounds(state))
+            # There may be time for only one purchase, so the larger one goes first, after the autoscaler's.
+            self._purchases[1:1] = reversed(_take_first_bounds(state))
             return False
         if is_first_turn:  # first, because tighter bounds can make the relaxation smaller
             _bound_placements(state, state.sample.placeable_pods)

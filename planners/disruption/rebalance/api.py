@@ -109,7 +109,7 @@ def rebalance(
         options = replace(options, prefer="none")
     with PlannerTimetable(options.time_limit) as timetable:
         with bulk_allocation():
-            round_ = move_round(snapshot, request, watch)
+            round_ = move_round(snapshot, request, timetable.watching_moves(watch))
             problem = build_problem(round_.cluster, watch, round_.mobility)
         indexing_seconds, start = timetable.elapsed, timetable.start
         timetable.indexing_seconds = indexing_seconds

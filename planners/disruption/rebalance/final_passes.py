@@ -8,6 +8,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from ....models.results.rebalance import APPLYING_PREFERENCES
 from ....solver.timetable import preference_seconds
 from ...timetable import is_quick
 from .decoding import in_batches
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 # A pass orders the moves once or twice and replays them. This is for a plan that moves every pod.
 _PASS_PER_INDEXING: Final = 2.0
 # Describing and printing an answer: a fixed part, more if every pod may move, and more for another index.
-_OUTPUT_PER_INDEXING: Final = 0.3
+_OUTPUT_PER_INDEXING: Final = 0.4
 _MOVES_PER_INDEXING: Final = 0.5
 _INDEX_FOR_EXECUTION: Final = 0.6
 # The search leaves at least the first share of the limit, and time for the passes only within the second.
@@ -67,7 +68,7 @@ def with_preferences(
 ) -> Outcome:
     """Search for some seconds for the lowest cost of preferences, if there is time."""
     search = partial(with_soft_constraints, problem, plan, prefer, seconds)
-    return _edited("apply the pods' preferences", search, problem, plan, timetable) if seconds > 0 else plan
+    return _edited(APPLYING_PREFERENCES, search, problem, plan, timetable) if seconds > 0 else plan
 
 
 def with_replicas_separated(

@@ -282,7 +282,7 @@ def test_ctrl_c_while_a_later_round_is_set_up_keeps_the_earlier_round(monkeypatc
     assert (answer.stats.interrupted, answer.optimal.proven) == (True, False)
 
 
-@pytest.mark.parametrize("free_cpus, tried", [(3, 16), (16, 32), (70, 128)])
+@pytest.mark.parametrize("free_cpus, tried", [(3, 16), (15, 32), (70, 100)])
 def test_greedy_runs_once_if_few_copies_fit_into_a_large_cluster(monkeypatch, free_cpus, tried):
     runs = []
     monkeypatch.setattr(
