@@ -125,11 +125,11 @@ class PlannerTimetable:
             advice = f"; raise it to {sufficient_limit(self._needed_seconds)} s" if has_advice else ""
             notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}{advice}")
         if is_late:
-            stages = {
-                "indexing": self._start_of_search,
-                "the baseline and the search": self._end_of_search - self._start_of_search,
-                "finishing": self.elapsed - self._end_of_search,
-            }
+            start, end = self._start_of_search, self._end_of_search
+            stages = {"indexing": start, "the baseline and the search": end - start}
+            if not start:  # the planner did not call `expect`
+                stages = {"indexing and the search": end}
+            stages["finishing"] = self.elapsed - end
             fixed_seconds = max(self.elapsed, self._needed_seconds)
             notes.append(overrun_note(self.time_limit, stages, "indexing, a first plan", fixed_seconds))
         return tuple(notes)

@@ -107,6 +107,14 @@ def test_short_limit_is_announced_before_the_second_index(planner, limit, is_ann
     assert remarks[0] is is_announced
 
 
+def test_late_note_gives_no_time_for_indexing_alone_unless_it_was_measured():
+    now = [0.0]
+    with use_clock(lambda: now[0]), PlannerTimetable(10) as timetable:
+        now[0] = 30
+        timetable.end_search()
+        assert "exceeded: indexing and the search 30.0 s, finishing 0.0 s;" in timetable.notes()[0]
+
+
 def test_warning_is_taken_back_if_a_later_estimate_fits():
     with use_clock(lambda: 0.0), PlannerTimetable(20) as timetable:
         timetable.warn_unless_time_for(30)

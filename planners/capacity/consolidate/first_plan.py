@@ -1,6 +1,7 @@
 """The first plan of a consolidation: place the pending pods as the cluster autoscaler's estimator does.
 
-It comes before any search, so that even a run that is cut short removes no node that pending pods need.
+It comes before any search, so that even a run that is cut short fills the empty nodes before it removes any.
+The estimator ignores gangs, so only the bindings that pass the replay are kept.
 """
 
 from __future__ import annotations

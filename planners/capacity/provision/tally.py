@@ -245,7 +245,6 @@ class FirstFitPacker:
         accepted = self._allowed[:, n] & (self._demand <= self._capacity[:, n]).all(axis=1)
         by_class = groupby(self._pending, self._class_of.__getitem__)
         runs = {run[0]: run for run in (deque(pods) for c, pods in by_class if accepted[c])}
-
         grown = purchase
         placements: dict[int, NodeCopy] = {}
         while runs and (larger := self._limits.with_one_node([offer], grown)) != grown:
