@@ -8,13 +8,14 @@ A *forced victim* is a pod that must leave because of another filter, such as a 
 pods and R the resources. A *position* is an index into the K nodes.
 """
 
+from collections.abc import Hashable
 from functools import reduce
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
 from ..definitions.arrays import Bools, Ints
-from ..index.caches import Dependency, cached
+from ..index.caches import Dependency, cached, recently_used
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from ..state.free_capacity import POD_SLOTS
@@ -29,6 +30,13 @@ if TYPE_CHECKING:
 
 _FIRST_DEPTH: Final = 24
 """The number of pods that leave each node at first. If these free enough, all the others are reprieved."""
+
+_MAX_TABLES: Final = 32
+"""The number of `DryRunTable`s kept; the least recently used are dropped first."""
+
+# Rows of `DryRunTable.costs`, and of a table's inputs.
+_VIOLATIONS, _COUNT = 0, 3
+_FORCED, _VERSION = -2, -1
 
 _NEVER_FITS: Final = 2**62
 _SIGN_BIT: Final = 63
@@ -79,74 +87,151 @@ class CapacityDryRuns:
     """
 
     def __init__(self, inputs: DryRunInputs, nodes: Ints) -> None:
-        self._cluster, self._nodes, victims = inputs.state.cluster, nodes, inputs.victims
-        victims.prepare(inputs.state, inputs.pdb_tracker, nodes)
-        self._pods, amounts, spare = _remove_pods(inputs, nodes)
-        self.fits: Bools = reduce(np.bitwise_or, spare) >= 0  # the sign bit marks any shortage
-        if inputs.forced is not None:
-            forced = inputs.forced[nodes]
-            is_forced = (self._pods == forced) & (forced != NO_POD)
-            self.fits &= (forced == NO_POD) | is_forced.any(axis=0)  # else it may not be evicted
-            amounts[:, 0][is_forced] = _NEVER_FITS
-        self._evicts = _reprieve(amounts, spare)
-        self._counts = -np.add.reduce(self._evicts)
-        is_violating = np.arange(len(self._pods))[:, None] >= victims.n_compliant[nodes]
-        self._violations = -np.add.reduce(self._evicts * is_violating)
-        self.helps: Bools = np.logical_and(self.fits, self._counts)
-        self.is_compliant: Bools = self.helps & (self._violations == 0)
+        self._cluster, self._nodes, self._victims = inputs.state.cluster, nodes, inputs.victims
+        self._table = table = dry_run_table(inputs)
+        table.update(inputs, nodes)
+        self.fits: Bools = table.fits.take(nodes)
+        self.helps: Bools = np.logical_and(self.fits, table.costs[_COUNT].take(nodes))
+        self.is_compliant: Bools = self.helps & (table.costs[_VIOLATIONS].take(nodes) == 0)
 
     def cheapest(self, positions: Ints) -> Candidate:
         """Return the candidate of the lowest `CandidateCost` among some that `helps` marks, at least one."""
-        weights = _weights(self._cluster).take(self._pods) & self._evicts
-        for field in (self._violations, np.maximum.reduce(weights), np.add.reduce(weights), self._counts):
-            positions = _with_lowest(field[positions], positions)
-        ranks = importance_of(self._cluster).ranks
-        if len(positions) > 1:
-            # The most important victim has the lowest rank, which is the higher the later it started.
-            victim_ranks = np.where(self._evicts[:, positions], ranks[self._pods[:, positions]], _NEVER_FITS)
-            positions = _with_lowest(-np.minimum.reduce(victim_ranks), positions)
-            positions = _with_lowest(self._cluster.name_ranks[self._nodes[positions]], positions)
-        best = positions.item(0)
-        in_reprieve_order = self._pods[:, best].compress(self._evicts[:, best]).tolist()[::-1]
-        victims = tuple(sorted(in_reprieve_order, key=ranks.item))
-        return Candidate(self._nodes.item(best), victims, self._violations.item(best))
+        table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).ranks
+        for field in (*table.costs, self._cluster.name_ranks):
+            values = field.take(nodes)
+            if len(nodes := nodes.compress(values == values[values.argmin()])) == 1:
+                break
+        best = nodes.item(0)
+        pods = self._victims.pods[:, best].take(table.evicts[best].nonzero()[0])
+        victims = tuple(sorted(pods.tolist()[::-1], key=ranks.item))
+        return Candidate(best, victims, table.costs.item(_VIOLATIONS, best))
 
 
-def _remove_pods(inputs: DryRunInputs, nodes: Ints) -> tuple[Ints, Ints, Ints]:
-    """Remove the evictable pods of some nodes, except those that all nodes are certain to reprieve.
+class DryRunTable:
+    """The last dry run on each node, for the preemptors of one priority that have equal requests.
 
-    Returns
-    -------
-    pods : int64[D, K]
-    amounts : int64[D, R, K]
-        What they use of the resources of which some node has too little; there is at least one.
-    spare : int64[R, K]
-        What is left of these after placing the preemptor.
+    A preemption changes one node, so the next one finds most results here. A result is valid while its inputs
+    are the same: the spare capacity, the column of potential victims, and the forced victim.
+
+    Attributes
+    ----------
+    fits : bool[N]
+    costs : int64[5, N]
+        Numbers that order the nodes as the fields of `CandidateCost` do, without the node's name.
+    evicts : bool[N, D]
+        Which pods of each node's column in `PotentialVictims.pods` are victims.
+    last_node : int
+        The highest node of the last dry runs, or -1.
     """
-    cluster, requests = inputs.state.cluster, inputs.requests
-    free = inputs.fit.free_capacity(inputs.state, inputs.i)
+
+    def __init__(self, inputs: DryRunInputs) -> None:
+        cluster, n_nodes = inputs.state.cluster, inputs.state.cluster.n_nodes
+        # Holding the capacities' arrays keeps their ids valid as a part of this table's key.
+        self._usages = [_usage(cluster, r) for r in (*inputs.requests.rows, POD_SLOTS)]
+        self._usages += [capacity.usage for capacity in inputs.capacities]
+        self._inputs: Ints = np.empty((len(self._usages) + 2, n_nodes), dtype=np.int64)
+        self._inputs[_VERSION] = -1
+        self.fits: Bools = np.empty(n_nodes, dtype=np.bool_)
+        self.costs: Ints = np.empty((5, n_nodes), dtype=np.int64)
+        self.evicts: Bools = np.empty((n_nodes, 0), dtype=np.bool_)
+        self.last_node = -1
+
+    def update(self, inputs: DryRunInputs, nodes: Ints) -> None:
+        """Repeat the dry runs on those of some nodes whose inputs have changed."""
+        inputs.victims.prepare(inputs.state, inputs.pdb_tracker, nodes)
+        self.last_node = nodes.item(-1)
+        current = _node_inputs(inputs, nodes)
+        stale = (current != self._inputs.take(nodes, axis=1)).any(axis=0).nonzero()[0]
+        if not stale.size:
+            return
+        if len(stale) < len(nodes):
+            nodes, current = nodes[stale], current.take(stale, axis=1)
+        self._run(inputs, nodes, current)
+        for stored, values in zip(self._inputs, current, strict=True):
+            stored[nodes] = values
+
+    def _run(self, inputs: DryRunInputs, nodes: Ints, node_inputs: Ints) -> None:
+        cluster, victims, forced = inputs.state.cluster, inputs.victims, node_inputs[_FORCED]
+        has_forced = inputs.forced is not None and forced.max() != NO_POD
+        pods, amounts, spare = self._remove_pods(inputs, nodes, node_inputs[:_FORCED], all_pods=has_forced)
+        fits = reduce(np.bitwise_or, spare) >= 0  # the sign bit marks any shortage
+        if has_forced:
+            is_forced = (pods == forced) & (forced != NO_POD)
+            fits &= (forced == NO_POD) | is_forced.any(axis=0)  # else it may not be evicted
+            amounts[:, 0][is_forced] = _NEVER_FITS
+        evicts = _reprieve(amounts, spare)
+        is_violating = np.arange(len(pods))[:, None] >= victims.n_compliant[nodes]
+        weights = _weights(cluster).take(pods) & evicts
+        self.fits[nodes] = fits
+        costs = (
+            -np.add.reduce(evicts * is_violating),
+            np.maximum.reduce(weights),
+            np.add.reduce(weights),
+            -np.add.reduce(evicts),
+            np.maximum.reduce(_earliness(cluster).take(pods) & evicts),
+        )
+        for stored, values in zip(self.costs, costs, strict=True):
+            stored[nodes] = values
+        if (missing := len(pods) - self.evicts.shape[1]) > 0:
+            self.evicts = np.hstack((self.evicts, np.zeros((len(self.evicts), missing), dtype=np.bool_)))
+        rows = np.zeros((len(nodes), self.evicts.shape[1]), dtype=np.bool_)
+        rows[:, : len(pods)] = evicts.T
+        self.evicts[nodes] = rows
+
+    def _remove_pods(
+        self, inputs: DryRunInputs, nodes: Ints, spare_before: Ints, *, all_pods: bool
+    ) -> tuple[Ints, Ints, Ints]:
+        """Remove the evictable pods of some nodes; without `all_pods`, not those that all nodes reprieve.
+
+        Returns
+        -------
+        pods : int64[D, K]
+        amounts : int64[D, R, K]
+            What they use of the resources of which some node has too little; there is at least one.
+        spare : int64[R, K]
+            What is left of these after placing the preemptor.
+        """
+        rows = (spare_before.min(axis=1) < 0).nonzero()[0].tolist() or [0]
+        sizes = inputs.victims.sizes[nodes]
+        max_depth = max(sizes.item(sizes.argmax()), 1)
+        depth = max_depth if all_pods else min(_FIRST_DEPTH, max_depth)
+        while True:
+            pods = inputs.victims.pods[:depth].take(nodes, axis=1)
+            amounts = np.empty((depth, len(rows), len(nodes)), dtype=np.int64)
+            for k, row in enumerate(rows):
+                amounts[:, k] = self._usages[row].take(pods)
+                if len(self._usages[row]) == len(inputs.state.cluster.pods):  # it has no entry for `NO_POD`
+                    amounts[:, k] *= pods != NO_POD
+            spare = np.add.reduce(amounts) + spare_before[rows]
+            if depth == max_depth or spare.min() >= 0:
+                return pods, amounts, spare
+            depth = min(2 * depth, max_depth)
+
+
+def dry_run_table(inputs: DryRunInputs) -> DryRunTable:
+    """Return the table of the preemptors that are like one; it is empty if there was none lately."""
+    requests, usages = inputs.requests, (id(capacity.usage) for capacity in inputs.capacities)
+    key = inputs.victims, tuple(requests.rows), tuple(requests.amounts), *usages
+    return recently_used(_tables(inputs.state.cluster), key, lambda: DryRunTable(inputs), _MAX_TABLES)
+
+
+@cached(Dependency.NODES | Dependency.PODS | Dependency.START_TIMES)
+def _tables(cluster: "Cluster") -> dict[Hashable, DryRunTable]:
+    return {}
+
+
+def _node_inputs(inputs: DryRunInputs, nodes: Ints) -> Ints:
+    """Return a row of spare capacity for each resource, and then the rows `_FORCED` and `_VERSION`."""
+    requests, free = inputs.requests, inputs.fit.free_capacity(inputs.state, inputs.i)
     demands = (*zip(requests.rows, requests.amounts, strict=True), (POD_SLOTS, 1))
-    rows = [(_usage(cluster, r), free[r][nodes] - amount) for r, amount in demands]
-    rows += [(capacity.usage, capacity.spare[nodes]) for capacity in inputs.capacities]
-    rows = [(usage, spare) for usage, spare in rows if spare[spare.argmin()] < 0] or rows[:1]
-    sizes = inputs.victims.sizes[nodes]
-    max_depth = max(sizes.item(sizes.argmax()), 1)
-    depth = max_depth if inputs.forced is not None else min(_FIRST_DEPTH, max_depth)
-    while True:
-        pods = inputs.victims.pods[:depth].take(nodes, axis=1)
-        amounts = np.empty((depth, len(rows), len(nodes)), dtype=np.int64)
-        for row, (usage, _) in enumerate(rows):
-            amounts[:, row] = usage.take(pods)
-            if len(usage) == len(cluster.pods):  # it has no entry for `NO_POD`
-                amounts[:, row] *= pods != NO_POD
-        spare = np.add.reduce(amounts) + [spare for _, spare in rows]
-        if depth == max_depth or spare.min() >= 0:
-            return pods, amounts, spare
-        depth = min(2 * depth, max_depth)
+    rows = [free[r].take(nodes) - amount for r, amount in demands]
+    rows += [capacity.spare.take(nodes) for capacity in inputs.capacities]
+    rows.append(np.full(len(nodes), NO_POD) if inputs.forced is None else inputs.forced.take(nodes))
+    return np.array([*rows, inputs.victims.versions.take(nodes)], dtype=np.int64)
 
 
 def _reprieve(amounts: Ints, spare: Ints) -> Ints:
-    """Put back the pods of `_remove_pods` from the last row up; return -1 for victims, else 0; int64[D, K].
+    """Put back the removed pods from the last row up; return -1 for victims, else 0; int64[D, K].
 
     Such a mask of bits selects amounts several times faster than a Boolean one.
     """
@@ -159,11 +244,6 @@ def _reprieve(amounts: Ints, spare: Ints) -> Ints:
     return evicts
 
 
-def _with_lowest(values: Ints, positions: Ints) -> Ints:
-    """Return those of some positions that have the lowest of their `values`."""
-    return positions.compress(values == values[values.argmin()])
-
-
 @cached(Dependency.PODS, any_queue=True)
 def _usage(cluster: "Cluster", r: int) -> Ints:
     """Return what each pod uses of a resource or of `POD_SLOTS`, and then 0 for `NO_POD`; int64[P + 1]."""
@@ -174,3 +254,9 @@ def _usage(cluster: "Cluster", r: int) -> Ints:
 def _weights(cluster: "Cluster") -> Ints:
     """Return each pod's priority plus `OFFSET`; int64[P]."""
     return importance_of(cluster).priorities + OFFSET
+
+
+@cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
+def _earliness(cluster: "Cluster") -> Ints:
+    """Return a positive number for each pod: the higher its priority and the older it is, the higher."""
+    return len(cluster.pods) + 1 - importance_of(cluster).ranks

@@ -1,7 +1,8 @@
 """Count the nodes by the reason for which a preemption dry run fails there, without a dry run on each.
 
 A dry run removes all lower-priority pods and runs the filters, first with the nominated pods and then without
-them. Its status is that of the first filter that rejects the preemptor.
+them. Its status is that of the first filter that rejects the preemptor, or else names the guard of the
+pods that may not leave.
 """
 
 from collections import Counter
@@ -10,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ..definitions.arrays import Bools
+from ..definitions.arrays import Bools, representatives
 from ..definitions.status import Status
 from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import NO_VICTIMS, has_verdicts_in_bulk, inputs_of
@@ -62,6 +63,12 @@ def failure_reasons(
                     rejected &= verdicts != UNKNOWN
             repeated.count_reasons(state, i, rejected, dry_run_on, counts)
             unexplained ^= rejected
+        # The preemptor fits on the remaining nodes without all these pods, so protected ones keep it out.
+        guarded = passed.nonzero()[0]
+        inputs.victims.prepare(state, pdb_tracker, guarded)
+        for position, count in representatives(inputs.victims.guards[guarded]):
+            counts.update(dict.fromkeys(dry_run_on(guarded.item(position)).reasons, count))
+        unexplained ^= passed
     for n in unexplained.nonzero()[0].tolist():
         counts.update(dry_run_on(n).reasons)
     return counts

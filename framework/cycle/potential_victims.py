@@ -20,7 +20,7 @@ from ..index.caches import Dependency, cached, recently_used
 from ..state.dirty_nodes import NEVER
 from ..state.free_capacity import POD_SLOTS, FreeCapacity
 from .importance import importance_of
-from .reprieve_order import depends_on_terminating, protected, violating
+from .reprieve_order import depends_on_terminating, lowest_guard, protected, violating
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -29,6 +29,9 @@ if TYPE_CHECKING:
 
 NO_POD: Final = -1
 """In place of a pod."""
+
+NO_GUARD: Final = 2**62
+"""In place of a priority."""
 
 _MAX_PRIORITIES: Final = 8
 """The number of priorities cached; the least recently used are dropped first."""
@@ -51,6 +54,10 @@ class PotentialVictims:
         reprieved first, and then `NO_POD`.
     sizes, n_compliant : int64[N]
         How many pods a column has, and how many of its first ones violate no PDB if all are evicted.
+    guards : int64[N]
+        The `lowest_guard` of the pods that a column omits, or `NO_GUARD`.
+    versions : int64[N]
+        How often each column has been computed.
     """
 
     def __init__(self, cluster: "Cluster", priority: int) -> None:
@@ -71,6 +78,8 @@ class PotentialVictims:
         self.pods: Ints = np.full((1, n_nodes), NO_POD)
         self.sizes: Ints = np.zeros(n_nodes, dtype=np.int64)
         self.n_compliant: Ints = np.zeros(n_nodes, dtype=np.int64)
+        self.guards: Ints = np.full(n_nodes, NO_GUARD)
+        self.versions: Ints = np.zeros(n_nodes, dtype=np.int64)
 
     def follow(self, state: "State", pdb_tracker: "PdbTracker") -> None:
         """Invalidate the nodes whose pods or PDBs have changed since the last call."""
@@ -122,26 +131,30 @@ class PotentialVictims:
     def prepare(self, state: "State", pdb_tracker: "PdbTracker", nodes: Ints) -> None:
         """Compute the columns of those of the given nodes that have no valid one."""
         for n in nodes[self._is_stale[nodes]].tolist():
-            pods, n_violating = self._in_reprieve_order(state, pdb_tracker, n)
+            pods, n_violating, self.guards[n] = self._in_reprieve_order(state, pdb_tracker, n)
             if (missing := len(pods) - len(self.pods)) > 0:
                 self.pods = np.pad(self.pods, ((0, missing), (0, 0)), constant_values=NO_POD)
             self.pods[:, n] = pods[::-1] + [NO_POD] * -missing
             self.sizes[n] = len(pods)
             self.n_compliant[n] = len(pods) - n_violating
+            self.versions[n] += 1
             self._is_stale[n] = False
 
-    def _in_reprieve_order(self, state: "State", pdb_tracker: "PdbTracker", n: int) -> tuple[list[int], int]:
-        """Return a node's evictable pods, and how many of the first ones would violate a PDB."""
-        lower = sorted(self._lower_priority_pods(n), key=self._importance.ranks.item)
+    def _in_reprieve_order(
+        self, state: "State", pdb_tracker: "PdbTracker", n: int
+    ) -> tuple[list[int], int, int]:
+        """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
+        lower, guard = sorted(self._lower_priority_pods(n), key=self._importance.ranks.item), None
         if pdb_tracker.allowed:
             for j in lower:
                 for budget in pdb_tracker.budgets_to_charge(j):
                     self._nodes_of_budget.setdefault(budget, set()).add(n)
         if protected_pods := protected(state.cluster, state, lower, self._priority, pdb_tracker):
             lower = [j for j in lower if j not in protected_pods]
+            guard = lowest_guard(state.cluster, protected_pods)
         if violating_pods := violating(state.cluster, state, lower, self._priority, pdb_tracker):
             lower.sort(key=lambda j: j not in violating_pods)
-        return lower, len(violating_pods)
+        return lower, len(violating_pods), NO_GUARD if guard is None else guard
 
 
 def potential_victims(state: "State", i: int, pdb_tracker: "PdbTracker") -> PotentialVictims:

@@ -31,14 +31,14 @@ from ..definitions.message import fit_error
 from ..definitions.status import Code, Status
 from ..rules.queue_preemption import preempts_by_priority
 from .candidate_cost import Candidate, cost_of
-from .capacity_dry_runs import CapacityDryRuns
+from .capacity_dry_runs import CapacityDryRuns, dry_run_table
 from .dry_runs import NO_VICTIMS, Screening, screen
 from .failure_groups import failure_reasons
 from .filter_result import FilterResult
 from .group_victims import lower_units_on, nodes_with_atomic_groups
 from .node_filter import NodeFilter
 from .pdb_tracker import PdbTracker
-from .reprieve_order import protected, violating
+from .reprieve_order import lowest_guard, protected, violating
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import DefaultPreemptionArgs
@@ -169,9 +169,11 @@ def preempt(
     search = _CandidateSearch(cluster, screening, dry_run_on, min_candidates, outcome.failed)
     # Some nodes fail, so a small margin usually lets the first batch suffice.
     batch_size = min_candidates + min_candidates // 16
-    for start in range(0, len(promising), batch_size):
-        if search.try_nodes(promising[start : start + batch_size]):
-            break
+    # The nodes that the last equal preemptor has tried cost little, so they all go into the first batch.
+    last_node = -1 if screening.inputs is None else dry_run_table(screening.inputs).last_node
+    start, end = 0, max(batch_size, int(promising.searchsorted(last_node, side="right")))
+    while start < len(promising) and not search.try_nodes(promising[start:end]):
+        start, end = end, end + batch_size
     if search.best is not None:
         if pdb_tracker.within_limits(search.best.victims):
             outcome.best = search.best
@@ -316,8 +318,6 @@ def dry_run(
 
 def protected_victims_status(cluster: "Cluster", protected_pods: Collection[int]) -> Status:
     """Return the status of a node on which preemption fails because `protected_pods` may not be evicted."""
-    guards = [cluster.pods[j].min_priority_to_violate_pdb for j in protected_pods]
-    guard = min((priority for priority in guards if priority is not None), default=None)
-    if guard is None:
+    if (guard := lowest_guard(cluster, protected_pods)) is None:
         return NOT_HELPFUL
     return Status(Code.UNRESOLVABLE, names.DEFAULT_PREEMPTION, (GUARDED.format(guard=guard),))

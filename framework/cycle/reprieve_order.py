@@ -11,7 +11,7 @@ Sources: kube-scheduler 1.34.1 plugins/defaultpreemption/default_preemption.go (
 KEP-4664 for the guard.
 """
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import TYPE_CHECKING
 
 from ..index.caches import Dependency, cached
@@ -81,6 +81,12 @@ def protected(
             for b in charges:
                 used[b] = used.get(b, 0) + 1
     return frozenset(protected_pods)
+
+
+def lowest_guard(cluster: "Cluster", pods: Collection[int]) -> int | None:
+    """Return the lowest priority that may violate the PDBs of one of some pods; None if none is guarded."""
+    guards = (cluster.pods[j].min_priority_to_violate_pdb for j in pods)
+    return min((priority for priority in guards if priority is not None), default=None)
 
 
 def violating(

@@ -17,7 +17,7 @@ from support.generators.rounds import SMALL, Size, generate
 from support.paths import DATA
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.cycle import nominated_pods, runtime
+from kubestow.framework.cycle import capacity_dry_runs, nominated_pods, preemption, runtime
 from kubestow.framework.cycle.candidate_cost import Candidate, cost_of
 from kubestow.framework.cycle.capacity_dry_runs import CapacityDryRuns
 from kubestow.framework.cycle.cycle import apply, schedule_one
@@ -67,8 +67,8 @@ class Attempt:
 
     def batched_choice(self):
         """Return the best candidate and the message of `preempt`, which batches the dry runs."""
-        preemption = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
-        return preemption.best, preemption.message(self.cluster_index.n_nodes)
+        outcome = preempt(self.framework, self.state, self.i, self.result, self.pdb_tracker)
+        return outcome.best, outcome.message(self.cluster_index.n_nodes)
 
     def screening(self):
         nodes = self.result.nodes_with(Code.UNSCHEDULABLE)
@@ -232,6 +232,43 @@ def test_batched_dry_runs_match_on_nodes_with_many_small_pods(seed):
         n_candidates += attempt.check_agreement()
         apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
     assert n_candidates
+
+
+def test_equal_preemptors_repeat_only_the_dry_run_on_the_changed_node(monkeypatch):
+    nodes = [node(f"n{k}", cpu="2") for k in range(5)]
+    running = [pod(f"v{k}").req(cpu="1").priority(k).on(f"n{k}").times(2) for k in range(5)]
+    cluster_index = build_cluster(cluster(nodes, running, pod("p").req(cpu="1").priority(9).times(4)))
+    batch_sizes, reprieve = [], capacity_dry_runs._reprieve  # noqa: SLF001
+
+    def counting_reprieve(amounts, spare):
+        batch_sizes.append(spare.shape[1])
+        return reprieve(amounts, spare)
+
+    monkeypatch.setattr(capacity_dry_runs, "_reprieve", counting_reprieve)
+    state, pdb_tracker = State.initial(cluster_index), PdbTracker(cluster_index)
+    for i in cluster_index.pending:
+        attempt = Attempt(cluster_index, state, i, pdb_tracker)
+        attempt.check_agreement()
+        apply(state, schedule_one(attempt.framework, state, i, pdb_tracker), pdb_tracker)
+    assert sorted(state.nominated.values()) == [0, 0, 1, 1]
+    assert batch_sizes == [5, 1, 1]  # the third preemptor no longer tries the first node
+
+
+def test_nodes_with_equal_guards_share_one_dry_run_for_the_message(monkeypatch):
+    guards = (100, 100, 100, 200, 200)
+    nodes = [node(f"n{k}", cpu="2") for k in range(len(guards))]
+    running = [pod(f"v{k}").req(cpu="2").label(app="x").guard(g).on(f"n{k}") for k, g in enumerate(guards)]
+    attempt = attempt_for(nodes, running, budget("b", app="x", allowed=0), PREEMPTOR)
+    expected, tried = attempt.sequential_choice(), []
+
+    def counting_dry_run(framework, state, i, n, **keywords):
+        tried.append(n)
+        return dry_run(framework, state, i, n, **keywords)
+
+    monkeypatch.setattr(preemption, "dry_run", counting_dry_run)
+    assert attempt.batched_choice() == expected
+    assert f"3 {preemption.GUARDED.format(guard=100)}" in expected[1]
+    assert tried == [0, 3]
 
 
 def test_batch_skips_nodes_without_the_preemptors_devices():
