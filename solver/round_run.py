@@ -136,7 +136,6 @@ class RoundRun:
         require_supported(self._cluster)
         self._time.follow_up_factor = follow_up(self._cluster) if follow_up else 0.0
         self._late_baseline: LateBaseline | None = None
-        self._needs_greedy_plan = False
         self.end_of_diagnosis = NEVER  # greedy alone has no time limit
         self._n_evictions = 0  # in the best plan so far
         self._decoding_seconds = 0.0
@@ -164,7 +163,7 @@ class RoundRun:
         self.baseline.task = task = BackgroundTask(
             _greedy_task, shared, self.end_of_diagnosis if needs_plan else None
         )
-        self._needs_greedy_plan = needs_plan
+        self._time.n_printed_plans = 2 if needs_plan else 1
         from .search.late_baseline import LateBaseline, problem_to_search_at_once
 
         # The note of an internal error is discarded: the search meets the error again, and reports it.
@@ -434,6 +433,10 @@ class RoundRun:
         # The plan should be complete when greedy's process ends, which may have output of its own.
         greedy_end = self.baseline.earliest_end + (self._output_seconds() if self._needs_greedy_plan else 0)
         return end.extended_by(max(greedy_end - self._time.end_of_bounds(value).at, 0))
+
+    @property
+    def _needs_greedy_plan(self) -> bool:
+        return self._time.n_printed_plans > 1
 
     def _greedy_seconds(self) -> float:
         return self._time.elapsed if self.baseline.is_running else self.baseline.result().seconds

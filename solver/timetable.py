@@ -33,9 +33,9 @@ _MIN_REPRIEVE_SECONDS: Final = 1.0
 
 # Replaying, explaining and printing a plan take about this many times as long as indexing.
 _AFTER_DIAGNOSIS_PER_INDEXING: Final = 2.5
-# The time in which the caller explains and prints a plan, as a share of that for output.
-_PRESENTING_SHARE: Final = 0.55
-_PRINTING_SHARE: Final = 0.25  # for printing alone
+# The times in which the caller explains the plan, and prints one plan, as shares of that for output.
+_EXPLAINING_SHARE: Final = 0.3
+_PRINTING_SHARE: Final = 0.25
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
 
@@ -49,6 +49,7 @@ class Timetable:
     """The deadlines of a run that starts now. They follow two estimates, which improve when greedy ends.
 
     `follow_up_factor` is the time for the caller's work on the plan, as a multiple of that for output.
+    `n_printed_plans` is 2 if the caller prints greedy's plan too.
     """
 
     def __init__(
@@ -56,6 +57,7 @@ class Timetable:
     ) -> None:
         self.options, self.start = options, monotonic()
         self.follow_up_factor = 0.0
+        self.n_printed_plans = 1
         self._greedy_seconds, self._output_seconds = greedy_seconds, output_seconds
         self._work_done = 0.0  # under a work limit
 
@@ -114,11 +116,11 @@ class Timetable:
 
     def end_of_bounds(self, value: ObjectiveVector | None) -> Deadline:
         """Return when the work on the final bounds must end."""
-        return self.end_of_run(value).reserving(_PRESENTING_SHARE * self.output_seconds)
+        return self.end_of_waiting(value).reserving(_EXPLAINING_SHARE * self.output_seconds)
 
-    def end_of_waiting(self, value: ObjectiveVector) -> Deadline:
+    def end_of_waiting(self, value: ObjectiveVector | None) -> Deadline:
         """Return until when a finished plan waits for a late report on the final bounds."""
-        return self.end_of_run(value).reserving(_PRINTING_SHARE * self.output_seconds)
+        return self.end_of_run(value).reserving(self.n_printed_plans * _PRINTING_SHARE * self.output_seconds)
 
     def end_of_search(self, audit_seconds: float, value: ObjectiveVector | None = None) -> Deadline:
         """Return when the search for plans must end, given the tiers of its best one."""
