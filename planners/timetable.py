@@ -11,7 +11,7 @@ from ..solver.lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, o
 from ..solver.work import is_metering
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
     from ..models.progress import ProgressListener
 
@@ -116,8 +116,13 @@ class PlannerTimetable:
         """Record that there was no time for something, given as the words after "to"."""
         self._omitted[purpose] = None
 
-    def notes(self) -> tuple[str, ...]:
-        """Return the notes on omitted steps, and on a time limit that was clearly exceeded."""
+    def notes(
+        self, stages: Mapping[str, float] | None = None, fixed_steps: str = "indexing, a first plan"
+    ) -> tuple[str, ...]:
+        """Return the notes on omitted steps, and on a time limit that was clearly exceeded.
+
+        A planner with other `stages` gives the seconds of each, and names the steps that always finish.
+        """
         notes = []
         is_late = clearly_exceeds(self.elapsed, self.time_limit) and not is_metering()
         if self._omitted:
@@ -125,11 +130,13 @@ class PlannerTimetable:
             advice = f"; raise it to {sufficient_limit(self._needed_seconds)} s" if has_advice else ""
             notes.append(f"the time limit left no time to {', or to '.join(self._omitted)}{advice}")
         if is_late:
-            start, end = self._start_of_search, self._end_of_search
-            stages = {"indexing": start, "the baseline and the search": end - start}
-            if not start:  # the planner did not call `expect`
-                stages = {"indexing and the search": end}
-            stages["finishing"] = self.elapsed - end
             fixed_seconds = max(self.elapsed, self._needed_seconds)
-            notes.append(overrun_note(self.time_limit, stages, "indexing, a first plan", fixed_seconds))
+            notes.append(overrun_note(self.time_limit, stages or self._stages(), fixed_steps, fixed_seconds))
         return tuple(notes)
+
+    def _stages(self) -> dict[str, float]:
+        start, end = self._start_of_search, self._end_of_search
+        stages = {"indexing": start, "the baseline and the search": end - start}
+        if not start:  # the planner did not call `expect`
+            stages = {"indexing and the search": end}
+        return stages | {"finishing": self.elapsed - end}

@@ -26,9 +26,8 @@ from ...models.errors import Unreplayed, is_interrupt
 from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
 from ...solver.api import solve_both_rounds
-from ...solver.deadline import Deadline, monotonic, peek_clock
+from ...solver.deadline import monotonic, peek_clock
 from ...solver.greedy_pace import GreedyPace
-from ...solver.lateness import clearly_exceeds, overrun_note
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ..assumptions import of_fit, victim_notes
 from ..causes.grouping import grouped
@@ -38,7 +37,7 @@ from ..timetable import PlannerTimetable
 from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator
+    from collections.abc import Callable, Iterable
 
     from ...models.eviction_limits import EvictionLimits
     from ...models.inputs.template import RoundWithCopies, Template
@@ -205,9 +204,14 @@ def fit(
     with timetable:
         n_copies = _beyond_greedy(snapshot, template, max_copies, eviction_limits, watch, timetable)
         trial_seconds = timetable.elapsed
-        solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, timetable.end)
+        solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, timetable)
     round_, optimal_round, greedy, fitting, interrupted = solved
     optimal = optimal_round.plan
+    stages = {
+        "choosing the number of copies": trial_seconds,
+        "solving the round": timetable.elapsed - trial_seconds,
+    }
+    time_notes = timetable.notes(stages, "greedy") if search.work_limit is None else ()
     stats = optimal.stats.model_copy(
         update={
             "wall_seconds": round(waited + monotonic() - start, 3),
@@ -231,21 +235,10 @@ def fit(
         optimal=fitting,
         greedy=_fitting(greedy, round_, template, may_add_copies=True),
         limits=optimal.limits,
-        notes=(*victim_notes(snapshot, optimal, greedy), *_overrun_notes(search, timetable, trial_seconds)),
+        notes=(*victim_notes(snapshot, optimal, greedy), *time_notes),
         assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
     )
-
-
-def _overrun_notes(search: SolveOptions, timetable: PlannerTimetable, trial_seconds: float) -> Iterator[str]:
-    """Yield a note if the run is late. `trial_seconds` went to `_beyond_greedy`."""
-    seconds = timetable.elapsed
-    if search.work_limit is None and clearly_exceeds(seconds, search.time_limit):
-        stages = {
-            "choosing the number of copies": trial_seconds,
-            "solving the round": seconds - trial_seconds,
-        }
-        yield overrun_note(search.time_limit, stages, "greedy", seconds)
 
 
 def _solve_until_proven(
@@ -253,7 +246,7 @@ def _solve_until_proven(
     n_copies: int,
     max_copies: int,
     share: float,
-    deadline: Deadline,
+    timetable: PlannerTimetable,
 ) -> _SolvedCopies:
     """Solve rounds until the maximum is proven or the time is up; return the last that was solved.
 
@@ -275,9 +268,14 @@ def _solve_until_proven(
             return solved
         needs_more_copies = solved.fitting.copies >= n_copies and n_copies != max_copies
         # Twice the copies are expected to take twice as long.
-        if needs_more_copies and deadline.remaining >= 2 * (monotonic() - round_start):
+        next_round_seconds = 2 * (monotonic() - round_start)
+        if needs_more_copies and timetable.end.remaining >= next_round_seconds:
             n_copies = min(max_copies, 2 * n_copies)
-        elif not needs_more_copies and share < 1.0:
+        elif needs_more_copies:
+            timetable.warn_unless_time_for(next_round_seconds)
+            timetable.omit(f"try more than {n_copies} copies")
+            return solved
+        elif share < 1.0:
             share = 1.0
         else:
             return solved  # no time is left for another round

@@ -295,6 +295,22 @@ def test_greedy_runs_once_if_few_copies_fit_into_a_large_cluster(monkeypatch, fr
     assert len(runs) == 1
 
 
+def test_note_advises_a_limit_if_there_was_no_time_for_more_copies(monkeypatch):
+    now = [0.0]
+
+    def slow_round(*args, **keywords):
+        plans = solve_both_rounds(*args, **keywords)
+        now[0] += 8
+        return plans
+
+    monkeypatch.setattr("kubestow.planners.capacity.fit._beyond_greedy", lambda *_: 16)
+    monkeypatch.setattr("kubestow.planners.capacity.fit.solve_both_rounds", slow_round)
+    with use_clock(lambda: now[0]):
+        answer = fit(cluster(node("n", cpu="40")), ONE, FitOptions(), replace(OPTIONS, time_limit=10))
+    assert (answer.optimal.copies, answer.optimal.bound) == (16, None)
+    assert answer.notes == ("the time limit left no time to try more than 16 copies; raise it to 50 s",)
+
+
 def test_short_limit_is_announced_and_noted_once(monkeypatch):
     now, remarks = [0.0], set()
 
