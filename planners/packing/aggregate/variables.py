@@ -18,7 +18,7 @@ from ....encoders.terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ....framework.definitions.arrays import Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ..priced_model import OptionalNodes
 
 
@@ -69,11 +69,15 @@ class Variables:
             for c, pods in enumerate(max_placed.tolist())
             if pods
         }
+        # Sets of optional nodes are bit masks. By set: how many of its copies the rows so far keep in use.
+        self._min_in_use: dict[int, int] = {}
+        self._with_many_copies = _bits(self.copies[self.optional] > 1)
 
     def cloned(self) -> Variables:
         """Return the same variables in a copy of the model."""
         clone = copy(self)
         clone.model = self.model.clone()
+        clone._min_in_use = dict(self._min_in_use)  # noqa: SLF001
         return clone
 
     def node_terms(self, weights: Ints) -> Terms:
@@ -91,11 +95,33 @@ class Variables:
     def add_covering_row(self, load: Terms, supply: Ints) -> None:
         """Add the row: load <= Σ_n supply[n]·(copies of node n in use).
 
-        It is omitted if the nodes that are always in use supply the highest possible load.
+        It is omitted if the nodes that must be in use supply the highest possible load. For example, three
+        replicas that exclude each other need no row if an earlier one requires a hundred of their nodes.
         """
-        if load.high > int(supply[self.always_in_use].sum()):
-            self.add_at_most(self.node_terms(-supply).extend(load), 0)
+        fixed, optional = int(supply[self.always_in_use].sum()), supply[self.optional]
+        if load.high <= fixed:
+            return
+        if len(amounts := optional[optional > 0]):
+            nodes = _bits(optional > 0)
+            if fixed + int(amounts.min()) * self._copies_required_among(nodes) >= load.high:
+                return
+            if (required := (load.low - fixed) // int(amounts.max())) > self._min_in_use.get(nodes, 0):
+                self._min_in_use[nodes] = required
+        self.add_at_most(self.node_terms(-supply).extend(load), 0)
+
+    def _copies_required_among(self, nodes: int) -> int:
+        """Return a number of copies of some nodes that the rows so far keep in use."""
+        counts = (
+            required - outside.bit_count()
+            for others, required in self._min_in_use.items()
+            if not (outside := others & ~nodes) & self._with_many_copies
+        )
+        return max(0, max(counts, default=0))
 
     def add_at_most(self, terms: Terms, limit: int) -> None:
         """Add an upper limit on an expression."""
         add_at_most(self.model, terms.coefficients, terms.variables, terms.uppers, limit - terms.constant)
+
+
+def _bits(mask: Bools) -> int:
+    return int.from_bytes(np.packbits(mask).tobytes())
