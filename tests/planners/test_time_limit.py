@@ -2,6 +2,7 @@
 
 import sys
 from dataclasses import replace
+from threading import Event
 from types import SimpleNamespace
 
 import pytest
@@ -310,6 +311,26 @@ def test_consolidation_with_forked_bounds_and_baseline_is_optimal(seed, monkeypa
     assert costs_of(answer.optimal) == best_costs(snapshot, catalogue) <= costs_of(answer.heuristic)
     assert answer.status == "OPTIMAL"
     assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
+
+
+@needs_fork
+def test_consolidation_does_not_wait_for_overdue_first_bounds(monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(consolidation_search, "_MIN_FORKED_PODS", 0)
+    monkeypatch.setattr(consolidation_search, "first_bounds", lambda *_: Event().wait())
+    monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
+    snapshot = cluster(node("n", cpu="2").label(size="s"), pod("web").owned("ReplicaSet/web").on("n"))
+    answer = consolidate(
+        snapshot, one_group(), apply_changes, options=replace(OPTIONS, workers=2, time_limit=1)
+    )
+    assert "no time to find a bound on the price" in answer.notes[0]
+
+
+def test_estimate_may_use_the_time_that_the_output_of_moves_would_need():
+    with use_clock(lambda: 0.0), PlannerTimetable(60) as timetable:
+        timetable.indexing_seconds = 15
+        timetable.expect(first_plan_seconds=1, output_seconds=13)
+        assert final_passes.end_of_plan_without_moves(timetable) == Deadline(54) > timetable.before_output
 
 
 def test_output_never_takes_more_than_half_of_the_remaining_time():

@@ -10,7 +10,11 @@ from typing import TYPE_CHECKING, Final
 
 from ....solver.deadline import Deadline, monotonic
 from ....solver.timetable import preference_seconds
-from ...disruption.rebalance.final_passes import may_miss_final_passes, with_preferences
+from ...disruption.rebalance.final_passes import (
+    end_of_plan_without_moves,
+    may_miss_final_passes,
+    with_preferences,
+)
 from ...disruption.rebalance.search import MoveSearch
 from ...timetable import at_least_quick, is_quick
 from ..provision.estimate import Estimate, Estimator
@@ -32,7 +36,7 @@ def autoscaler_estimate(state: ConsolidationState, timetable: PlannerTimetable) 
     if not (provisioning.pending and provisioning.catalogue.offers):
         return Estimate(state.limits.minimum, {}, is_finished=True)
     plan_seconds = _TRIALS_FOR_PLAN * state.trial_seconds
-    deadline = state.deadline.reserving(plan_seconds)
+    deadline = end_of_plan_without_moves(timetable).reserving(plan_seconds)
     estimator = Estimator(provisioning, sample_offers(provisioning), state.limits)
     state.announce_step("autoscaler scale-up (price)")
     with (at_least_quick(deadline) if is_quick(plan_seconds) else deadline).enforced():

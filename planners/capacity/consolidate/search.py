@@ -28,6 +28,7 @@ from ...disruption.rebalance.final_passes import early_preference_seconds, outpu
 from ...disruption.rebalance.search import FIRST_PLAN_PER_INDEXING
 from ...packing.aggregate.relaxation import AggregateMethod
 from ...spare_core import is_worth_forking, prefetching
+from ...timetable import at_least_quick
 from ..joint_search import JointModel
 from ..provision.order import PurchaseLimits
 from ..second_opinion import schedule_and_challenge
@@ -55,6 +56,7 @@ _RELAXATION_SHARE: Final = 0.05
 _TRIALS_PER_PURCHASE: Final = 3  # the minimum for searching one purchase
 _TRIALS_FOR_ROUND: Final = 0.7  # a further round reuses the replacements of the first
 _TRIALS_FOR_WAITING: Final = 0.3  # the first bounds take this much longer than the first round
+_TRIALS_UNTIL_OVERDUE: Final = 1.0  # even a late run waits this long for them
 _TRIALS_FOR_SAMPLE: Final = 6  # with less time left, the sample is not built for further bounds
 # From this many pods, the first bounds and the baseline each get a process.
 _MIN_FORKED_PODS: Final = 5_000
@@ -125,6 +127,8 @@ def search(
     timetable.end_search()
     if not (estimate.is_finished or state.places_max_pods):
         timetable.omit("buy nodes for all pending pods, which `provision` does faster without --consolidate")
+    if forked and not state.interrupted and state.bounds()[tiers.PRICE].value <= 0 < state.value(tiers.PRICE):
+        timetable.omit("find a bound on the price")
     if not prefetch.result().is_finished:
         timetable.omit(UNFINISHED)
     return state, prefetch.result()
@@ -247,9 +251,13 @@ def _bound_placements(state: ConsolidationState, placeable_pods: list[str]) -> N
 
 
 def _take_first_bounds(state: ConsolidationState) -> list[Counts]:
-    """Wait for the first bounds and record them; return their purchases."""
+    """Wait for the first bounds while there is time, and record them; return their purchases."""
     assert state.first_bounds is not None
-    first, state.first_bounds = state.first_bounds.result(), None
+    overdue = Deadline(state.start + _TRIALS_UNTIL_OVERDUE * state.trial_seconds)
+    first = state.first_bounds.result_by(at_least_quick(max(state.deadline, overdue)))
+    state.first_bounds = None
+    if first is None:
+        return []
     _bound_placements(state, first.placeable_pods)
     for bound, above in first.price_bounds:
         state.add_bound(tiers.PRICE, bound, above, Source.AGGREGATE_RELAXATION)

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ....encoders.problem import Problem
+    from ....solver.deadline import Deadline
     from ....solver.plans.outcome import Outcome
     from ...timetable import PlannerTimetable
     from .round import MoveRound
@@ -40,6 +41,11 @@ def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
     n_placed = n_pods - len(round_.mobility.replacement_by_pod) + round_.mobility.max_moves
     factor = _OUTPUT_PER_INDEXING + _MOVES_PER_INDEXING * min(n_placed / max(n_pods, 1), 1)
     return (factor + _INDEX_FOR_EXECUTION * round_.move_cluster.has_safe_targets) * indexing_seconds
+
+
+def end_of_plan_without_moves(timetable: PlannerTimetable) -> Deadline:
+    """Return when a plan that moves no pod must be complete. Its output takes the least time."""
+    return timetable.end.reserving(_OUTPUT_PER_INDEXING * timetable.indexing_seconds)
 
 
 def search_seconds(timetable: PlannerTimetable) -> float:
