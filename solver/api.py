@@ -95,7 +95,7 @@ def solve_round(
     """
     with RoundRun(snapshot, options, watch, waited, after, like, follow_up=follow_up) as round_:
         round_.start_greedy(needs_plan=False)
-        return round_.optimal(progress, known, explain)
+        return round_.with_overrun_note(round_.optimal(progress, known, explain))
 
 
 def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
@@ -152,9 +152,11 @@ def solve_both_rounds(
     """Solve a round as `solve_both` does, also returning the cluster and the final states."""
     with RoundRun(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
         if task := round_.start_greedy(needs_plan=True):
-            return with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)
-        greedy = with_unmet(round_.greedy())
-        return with_unmet(round_.optimal(progress, known)), greedy
+            optimal, greedy = with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)
+        else:
+            greedy = with_unmet(round_.greedy())
+            optimal = with_unmet(round_.optimal(progress, known))
+        return round_.with_overrun_note(optimal), greedy
 
 
 def load_solver() -> None:

@@ -29,7 +29,9 @@ class GreedyResult(NamedTuple):
 
 
 class BaselineRun:
-    """Greedy's run. While it is expected to end too late, the progress line says so, until `close`.
+    """Greedy's run. While the round is expected to end too late, the progress line says so, until `close`.
+
+    `fixed_seconds` estimates the time of all steps that always finish, given that until greedy's end.
 
     Attributes
     ----------
@@ -37,14 +39,23 @@ class BaselineRun:
         A process that sends estimates of its end, and then its `GreedyResult`.
     earliest_end : float
         The latest such estimate, on the monotonic clock.
+    announced_seconds : float
+        The time of the fixed steps on which the progress line bases its advice; 0 if it gives none.
     """
 
     def __init__(
-        self, cluster: Cluster, timetable: Timetable, stages: StageTimes, listener: ProgressListener
+        self,
+        cluster: Cluster,
+        timetable: Timetable,
+        stages: StageTimes,
+        listener: ProgressListener,
+        fixed_seconds: Callable[[float], float],
     ) -> None:
         self._cluster, self._time, self._stages, self._listener = cluster, timetable, stages, listener
         self.task: BackgroundTask | None = None
         self.earliest_end = timetable.start
+        self.announced_seconds = 0.0
+        self._fixed_seconds = fixed_seconds
         self._result: GreedyResult | None = None
         self._notice = ShortLimitNotice()
 
@@ -76,6 +87,17 @@ class BaselineRun:
         self._result = GreedyResult(outcome, value, self._time.elapsed)
         return self._result
 
+    def warn_if_late(self) -> None:
+        """Show, revise or remove the remark in the progress line."""
+        options = self._time.options
+        seconds = self._fixed_seconds(self.earliest_end - self._time.start)
+        limit = options.outer_time_limit or options.time_limit
+        self._notice.close()
+        self.announced_seconds = 0.0
+        if options.work_limit is None and clearly_exceeds(seconds, limit):
+            self.announced_seconds = seconds
+            self._notice.show(seconds)
+
     def close(self) -> None:
         """End the process, and remove the remark from the progress line."""
         self._notice.close()
@@ -93,8 +115,4 @@ class BaselineRun:
 
     def _expect_end_at(self, end: float) -> None:
         self.earliest_end = end
-        self._notice.close()
-        options = self._time.options
-        limit = options.outer_time_limit or options.time_limit
-        if options.work_limit is None and clearly_exceeds(end - self._time.start, limit):
-            self._notice.show(end - self._time.start)
+        self.warn_if_late()

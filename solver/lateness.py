@@ -17,14 +17,14 @@ SEARCH_STAGE: Final = "the search"
 # The estimate leaves out greedy's later passes and the search, so a limit that would do is this much longer.
 _LIMIT_MARGIN: Final = 2.0
 _LIMIT_STEP_SECONDS: Final = 10
-# A run is reported as late if it exceeds its time limit by this share, plus some seconds.
-_LATE_SHARE: Final = 0.1
+# A run is reported as late if it exceeds its time limit by this share, and by at least some seconds.
+_LATE_SHARE: Final = 0.05
 LATE_SECONDS: Final = 2.0
 
 
 def clearly_exceeds(seconds: float, time_limit: float) -> bool:
     """Whether a run of some seconds is reported as late."""
-    return seconds > (1 + _LATE_SHARE) * time_limit + LATE_SECONDS
+    return seconds > time_limit + max(_LATE_SHARE * time_limit, LATE_SECONDS)
 
 
 def sufficient_limit(fixed_seconds: float) -> int:
@@ -80,8 +80,8 @@ class StageTimes:
         finally:
             self._seconds[stage] += peek_clock() - sum(self._seconds.values()) - uncharged
 
-    def overrun_note(self, limit: float, seconds: float, greedy_seconds: float) -> str:
+    def overrun_note(self, limit: float, seconds: float, min_fixed_seconds: float) -> str:
         """Return the note for a run of some `seconds`, which exceeded its limit."""
         stages = {**self._seconds, "finishing and replaying the plan": seconds - sum(self._seconds.values())}
-        fixed_seconds = max(seconds - stages.get(SEARCH_STAGE, 0.0), greedy_seconds)
+        fixed_seconds = max(seconds - stages.get(SEARCH_STAGE, 0.0), min_fixed_seconds)
         return overrun_note(limit, stages, "greedy", fixed_seconds)

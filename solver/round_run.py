@@ -39,11 +39,11 @@ from .plans.objective import end_state, evaluate_outcome
 from .plans.outcome import Outcome, SolvedRound
 from .plans.replay import ReplayFailure, replay, replay_moves
 from .record import progress_of
-from .timetable import Timetable
+from .timetable import OUTPUT_PER_INDEXING, Timetable
 from .warm import start_from
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Iterable
 
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
@@ -62,6 +62,10 @@ def with_unmet(solved: SolvedRound) -> SolvedRound:
     """Add the count of pods with unmet soft constraints to a round's plan."""
     unmet = unmet_soft_constraints(solved.cluster, solved.end, solved.outcome.placed)
     return replace(solved, plan=solved.plan.model_copy(update={"unmet_soft_constraints": unmet}))
+
+
+def _with_notes(solved: SolvedRound, notes: Iterable[str]) -> SolvedRound:
+    return replace(solved, plan=solved.plan.model_copy(update={"notes": (*solved.plan.notes, *notes)}))
 
 
 def _greedy_task(
@@ -141,7 +145,7 @@ class RoundRun:
         self._decoding_seconds = 0.0
         self._indexing_seconds = self._preparing_seconds = self._time.elapsed
         self._stages = StageTimes(self._indexing_seconds)
-        self.baseline = BaselineRun(self._cluster, self._time, self._stages, listener)
+        self.baseline = BaselineRun(self._cluster, self._time, self._stages, listener, self._fixed_seconds)
         self._processes.callback(self.baseline.close)
 
     def __enter__(self) -> RoundRun:
@@ -177,6 +181,7 @@ class RoundRun:
                     self._end_of_search,
                 )
         self._preparing_seconds = self._time.elapsed
+        self.baseline.warn_if_late()
         # Devices make the replay slow, which shows in the time for classes but not in that for indexing.
         end = Deadline(self._time.start + options.time_limit).reserving(self._preparing_seconds)
         self.end_of_diagnosis = min(self.end_of_diagnosis, end)
@@ -185,7 +190,7 @@ class RoundRun:
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
         """Return the plan that greedy's process has built and replayed."""
         outcome = self.baseline.result().outcome
-        with collection_paused():
+        with self._stages.charging("waiting for greedy"), collection_paused():
             if (plan := run_to_the_end(task.receive)[0]) is None:
                 return with_unmet(self.greedy())
             seconds = round(self._loading_seconds + self._indexing_seconds + plan.stats.wall_seconds, 3)
@@ -218,13 +223,15 @@ class RoundRun:
                 solved = self._finished(result, explain, is_compared=False)
             else:
                 solved = self._finished(self._with_greedy(result) or result, explain)
-        notes = [*solved.plan.notes, *errors]
-        if self._time.is_late:
-            limit, greedy = self._time.options.time_limit, self.baseline.result()
-            notes.append(self._stages.overrun_note(limit, self._time.elapsed, greedy.seconds))
-        return self._timed(
-            replace(solved, plan=solved.plan.model_copy(update={"notes": tuple(notes)})), self._time.start
-        )
+        return self._timed(_with_notes(solved, errors), self._time.start)
+
+    def with_overrun_note(self, solved: SolvedRound) -> SolvedRound:
+        """If the run is late, add a note to its plan. Call this last, so that the times are complete."""
+        if not self._time.is_late:
+            return solved
+        fixed_seconds = max(self.baseline.result().seconds, self.baseline.announced_seconds)
+        note = self._stages.overrun_note(self._time.options.time_limit, self._time.elapsed, fixed_seconds)
+        return _with_notes(solved, [note])
 
     def _finished(
         self, result: RoundResult, explain: Explainer | None, *, is_compared: bool = True
@@ -437,6 +444,13 @@ class RoundRun:
     @property
     def _needs_greedy_plan(self) -> bool:
         return self._time.n_printed_plans > 1
+
+    def _fixed_seconds(self, greedy_seconds: float) -> float:
+        """Estimate the time of the steps that always finish. Output need not wait for greedy's process."""
+        output_seconds = OUTPUT_PER_INDEXING * self._indexing_seconds
+        if self.baseline.task is None or self._needs_greedy_plan:
+            return max(greedy_seconds, self._preparing_seconds) + output_seconds
+        return max(greedy_seconds, self._preparing_seconds + output_seconds)
 
     def _greedy_seconds(self) -> float:
         return self._time.elapsed if self.baseline.is_running else self.baseline.result().seconds

@@ -32,7 +32,7 @@ _MIN_PREFERENCE_SECONDS: Final = 0.1
 _MIN_REPRIEVE_SECONDS: Final = 1.0
 
 # Replaying, explaining and printing a plan take about this many times as long as indexing.
-_AFTER_DIAGNOSIS_PER_INDEXING: Final = 2.5
+OUTPUT_PER_INDEXING: Final = 2.5
 # The times in which the caller explains the plan, and prints one plan, as shares of that for output.
 _EXPLAINING_SHARE: Final = 0.3
 _PRINTING_SHARE: Final = 0.25
@@ -149,6 +149,4 @@ class Timetable:
         """Return the deadline for the messages of unscheduled pods, given the time that indexing took."""
         if self.options.work_limit is not None:
             return NEVER
-        return Deadline(
-            self.start + self.options.time_limit - _AFTER_DIAGNOSIS_PER_INDEXING * indexing_seconds
-        )
+        return Deadline(self.start + self.options.time_limit - OUTPUT_PER_INDEXING * indexing_seconds)

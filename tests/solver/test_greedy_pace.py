@@ -40,6 +40,22 @@ def test_short_limit_is_announced_while_greedy_runs(limit, remarks):
     assert not any("limit" in text for text in BACKGROUND_WORK)
 
 
+def test_remark_counts_the_output_after_greedy_and_agrees_with_the_note():
+    """Indexing takes 8 s and greedy 3 s, which is within the limit. The output is not."""
+    now, seen = [0.0], set()
+
+    def slow_indexing_and_output(phase, done=0, total=0):
+        now[0] = max(now[0], 8.0 + 0.3 * done * phase.startswith("greedy, pass 1"))
+        if phase == round_run.PLAN_DOCUMENT_PHASE:
+            now[0] = 20.0
+            seen.update(text.partition(": ")[2] for text in BACKGROUND_WORK if "limit" in text)
+
+    with use_clock(lambda: now[0]):
+        plan = api.solve(TEN_PODS, replace(OPTIONS, time_limit=12), watch=slow_indexing_and_output)
+    assert seen == {"--time-limit 70 would do"}
+    assert plan.notes[-1].endswith("raise the limit to 70 s")
+
+
 def test_remark_goes_when_greedy_catches_up():
     now, is_shown = [0.0], []
 

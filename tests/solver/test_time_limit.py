@@ -28,6 +28,7 @@ from kubestow.solver.arrays.model import build_model
 from kubestow.solver.deadline import Deadline, OutOfTime, peek_clock, uninterrupted, use_clock
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.kernel import relaxation, search
+from kubestow.solver.lateness import clearly_exceeds
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.ordering.assignment import Assignment
 from kubestow.solver.ordering.sequencer import Sequencer
@@ -177,6 +178,25 @@ def test_a_run_that_ends_long_after_its_limit_names_the_cause(step, cause, monke
     assert note.startswith("the time limit of 10 s was exceeded")
     assert cause in note
     assert note.endswith("raise the limit to 60 s")
+
+
+def test_a_run_has_a_note_once_it_is_five_percent_late():
+    assert [clearly_exceeds(seconds, 100) for seconds in (104, 106)] == [False, True]
+
+
+def test_the_note_of_a_late_comparison_includes_the_wait_for_greedys_plan(monkeypatch):
+    now, receive = [0.0], round_run.run_to_the_end
+
+    def slow_process(function):
+        now[0] += 30 * (function.__name__ == "receive")
+        return receive(function)
+
+    monkeypatch.setattr(round_run, "run_to_the_end", slow_process)
+    monkeypatch.setattr(round_run, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(tier_search.RoundSearch, "methods", lambda self: [])
+    with use_clock(lambda: now[0]):
+        plan, _ = api.solve_both(overfull(0), replace(OPTIONS, time_limit=LIMIT, workers=2))
+    assert "waiting for greedy 30.0 s" in plan.notes[-1]
 
 
 def test_a_run_that_ends_just_after_its_limit_has_no_note(monkeypatch):
