@@ -9,6 +9,7 @@ An existing node is used or not. An *offer* is a node that can be bought several
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -102,7 +103,9 @@ class AggregateRelaxation:
             max_placed = np.array([_max_placed(problem, c, offers) for c in range(len(problem.classes))], int)
         self.variables = variables = Variables(choice, offers or {}, max_placed)
         coverage = Coverage(problem, variables)
-        for dimension in *capacity_dimensions(problem), *counting_dimensions(problem, variables.existing):
+        for dimension in chain(
+            capacity_dimensions(problem), counting_dimensions(problem, variables.existing)
+        ):
             coverage.add_rows(dimension)
         # Assign pending pods to pools of similar nodes. With moves, running pods would need variables too.
         if problem.mobility is None:
