@@ -127,7 +127,7 @@ def search(
     timetable.end_search()
     if not (estimate.is_finished or state.places_max_pods):
         timetable.omit("buy nodes for all pending pods, which `provision` does faster without --consolidate")
-    if forked and not state.interrupted and state.bounds()[tiers.PRICE].value <= 0 < state.value(tiers.PRICE):
+    if state.has_missed_first_bounds and state.bounds()[tiers.PRICE].value <= 0 < state.value(tiers.PRICE):
         timetable.omit("find a bound on the price")
     if not prefetch.result().is_finished:
         timetable.omit(UNFINISHED)
@@ -217,14 +217,16 @@ class AggregateBounds(AggregateMethod):
         return not self._bounded or not any(self.state.gaps()[:tier])
 
     def run(self, tier: int, deadline: Deadline) -> bool:
-        """Bound a tier; return False, since it is bounded only once for the same values above it."""
+        """Bound a tier, only once for the same values above it; return whether that is still to do."""
         state = self.state
         state.announce_step("aggregate relaxation bound")
         is_first_turn = not self._bounded
         if state.first_bounds is not None:
-            self._bounded.add(state.costs[:tier])
             # There may be time for only one purchase, so the larger one goes first, after the autoscaler's.
             self._purchases[1:1] = reversed(_take_first_bounds(state))
+            if state.has_missed_first_bounds:  # its process may have been killed
+                return True
+            self._bounded.add(state.costs[:tier])
             return False
         if is_first_turn:  # first, because tighter bounds can make the relaxation smaller
             _bound_placements(state, state.sample.placeable_pods)
@@ -255,7 +257,7 @@ def _take_first_bounds(state: ConsolidationState) -> list[Counts]:
     assert state.first_bounds is not None
     overdue = Deadline(state.start + _TRIALS_UNTIL_OVERDUE * state.trial_seconds)
     first = state.first_bounds.result_by(at_least_quick(max(state.deadline, overdue)))
-    state.first_bounds = None
+    state.first_bounds, state.has_missed_first_bounds = None, first is None
     if first is None:
         return []
     _bound_placements(state, first.placeable_pods)

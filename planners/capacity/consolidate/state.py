@@ -90,6 +90,8 @@ class ConsolidationState(BuyingState):
         best when it was found. Any other purchase needs its round built again.
     first_bounds : Prefetch or None
         The process that computes the first bounds, until they have been recorded.
+    has_missed_first_bounds : bool
+        Whether that process was too late, or was killed.
     preference_seconds : float
         That of each search for moves (`MoveState`).
     """
@@ -99,6 +101,7 @@ class ConsolidationState(BuyingState):
     listener: ProgressListener
     plan_by_purchase: dict[Counts, PurchasePlan] = field(default_factory=dict)
     first_bounds: Prefetch[FirstBounds] | None = None
+    has_missed_first_bounds: bool = False
     preference_seconds: float = 0.0
     _searches: int = field(default=0, init=False)
 
