@@ -16,6 +16,7 @@ from ..models.errors import KubestowError
 from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
+from ..models.memory import collection_paused
 from ..models.results.rebalance import GOALS
 from ..solver.failures import collecting_errors
 from .advice import Advice
@@ -399,6 +400,7 @@ def _advice_on_running_pods(answer: MoveAnswer, cluster: Cluster, snapshot: Snap
     return _applicable_advice(answer, cluster, (*cluster.notes, *pending_pod_notes(snapshot)), snapshot)
 
 
+@collection_paused()
 def _applicable_advice(
     answer: MoveAnswer, cluster: Cluster, notes: Sequence[str], snapshot: Snapshot | None = None
 ) -> Advice[MoveAnswer]:

@@ -6,6 +6,7 @@ does not model, and the pods whose verdict it could change.
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..models.conditions import (
@@ -210,11 +211,17 @@ def conditions_for_moves(
 
 def _parts(value: object) -> Iterator[PlanModel]:
     """Yield the models in a document, but neither steps, an execution, nor those inside plans."""
-    if isinstance(value, tuple):
-        for item in value:
-            if not isinstance(item, str | Step | Execution | None):
-                yield from _parts(item)
-    elif isinstance(value, PlanModel):
+    if isinstance(value, PlanModel):
         yield value
-        if not isinstance(value, Plan):
-            yield from _parts(tuple(vars(value).values()))
+        value = () if isinstance(value, Plan) else tuple(vars(value).values())
+    assert isinstance(value, tuple)
+    kinds = {kind for kind in set(map(type, value)) if _may_have_parts(kind)}
+    for item in value if kinds else ():
+        if type(item) in kinds:
+            yield from _parts(item)
+
+
+@cache
+def _may_have_parts(kind: type) -> bool:
+    """Whether `_parts` reads the values of a type. Testing each of them is too slow for a large answer."""
+    return issubclass(kind, tuple | PlanModel) and not issubclass(kind, Step | Execution)

@@ -11,10 +11,12 @@ A `MoveCluster` is the indexed cluster with a pending *replacement* for each pod
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final, TypeVar
 
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.state.moves import Bind
+from ...models.checkpoints import with_checkpoints
 from ...models.errors import InputError
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.lifecycle.operator_budgets import budget_opening_controller
@@ -41,7 +43,6 @@ from .unsteered import describe_deviation
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
 
-    from ...framework.index.cluster import Cluster
     from ...framework.planning.moves.moving import MoveCluster
     from ...models.moves import MoveStep
     from ...models.snapshot import Snapshot
@@ -226,7 +227,7 @@ def _involved_pods(
         for pod in snapshot.pods
     )
     has_ungated_competitors = len(gated_pending) < n_queued
-    return list(dict.fromkeys((*in_steps, *gated_pending))), has_ungated_competitors
+    return list({pod.pod: pod for pod in (*in_steps, *gated_pending)}.values()), has_ungated_competitors
 
 
 def _pods_stopping_with(move_cluster: MoveCluster, node_names: Iterable[str]) -> tuple[InvolvedPod, ...]:
@@ -247,6 +248,7 @@ def _describe_pods(move_cluster: MoveCluster, indices: Iterable[int]) -> Iterato
     owners = Owners(cluster.snapshot)
     # The pods whose whole group restarts if one member is evicted.
     restarts = move_cluster.rules.allowances.restarted_with
+    requests_of = cache(partial(_requests, cluster.resources))
     for i in indices:
         pod = cluster.pods[i].pod
         owner = pod.metadata.controller
@@ -266,13 +268,13 @@ def _describe_pods(move_cluster: MoveCluster, indices: Iterable[int]) -> Iterato
             or bool(budget_opening_controller(owners.kinds, pod)),
             needs_admission=NEEDS_ADMISSION in pod.metadata.annotations,
             restarts=i in restarts,
-            requests=_requests(cluster, move_cluster.replacement_by_pod.get(i, i)),
+            requests=requests_of(cluster.pods[move_cluster.replacement_by_pod.get(i, i)].request),
         )
 
 
-def _requests(cluster: Cluster, i: int) -> dict[str, float]:
+def _requests(resources: Sequence[str], request: Sequence[int]) -> dict[str, float]:
     """Return a pod's requests in the units of the API: CPU in cores, and one pod slot."""
-    amounts = zip(cluster.resources, cluster.pods[i].request, strict=True)
+    amounts = zip(resources, request, strict=True)
     return {name: amount / (1000 if name == "cpu" else 1) for name, amount in amounts if amount} | {"pods": 1}
 
 
@@ -291,7 +293,7 @@ def _cordons_suffice(
     # The script leaves these pending pods to their queue (Kueue or Volcano), so it need not steer them.
     awaiting_admission = {pod.pod for pod in pods if pod.needs_admission and not pod.node}
     steps = [step for step in steps if step.bind not in awaiting_admission]
-    for key in filter(None, (step.bind for step in steps)):
+    for key in with_checkpoints(filter(None, (step.bind for step in steps))):
         spec = cluster.pods[cluster.pod_index[key]].pod.spec
         ignores_cordons = tolerates_cordons(cluster, cluster.pod_index[key])
         # Cordons are taints, so they would hide domains from such a spread constraint.

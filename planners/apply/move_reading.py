@@ -11,6 +11,7 @@ In a step, `mark` starts a pod's eviction, `leave` waits until it is gone, and `
 from __future__ import annotations
 
 from dataclasses import replace
+from operator import countOf
 from typing import TYPE_CHECKING, Any
 
 from pydantic import ValidationError
@@ -107,7 +108,10 @@ def moves_of(
         deferred=frozenset(awaiting_admission & pods_to_bind),
         exact=placement_is_goal,
     )
-    moves = _with_real_node_names(file, moves, names)
+    if names:
+        moves = _with_real_node_names(file, moves, names)
+    if len({node.node for node in moves.execution.nodes}) < len(moves.execution.nodes):
+        raise InputError(file, "", "--node", "two nodes have the same name; give each new node its own")
     _require_safe_strings(file, moves.execution)
     _require_valid_steps(file, moves)
     return moves
@@ -121,8 +125,6 @@ def _with_real_node_names(file: str, moves: Moves, names: Mapping[str, str]) -> 
             file, "", "--node", f"{min(unknown)!r} is not a new target node ({', '.join(new) or 'none'})"
         )
     nodes = tuple(n.model_copy(update={"node": names.get(n.node, n.node)}) for n in moves.execution.nodes)
-    if len({node.node for node in nodes}) < len(nodes):
-        raise InputError(file, "", "--node", "two nodes have the same name; give each new node its own")
     steps = tuple(
         s.model_copy(update={"node": names[s.node or ""]}) if s.node in names else s for s in moves.steps
     )
@@ -138,16 +140,14 @@ def _with_real_node_names(file: str, moves: Moves, names: Mapping[str, str]) -> 
 def _require_safe_strings(file: str, execution: Execution) -> None:
     """Raise if a name, UID or other string of the execution cannot safely be put into a script."""
     require_valid_nodes(file, execution.nodes)
-    for node in (
-        *execution.emptied,
-        *(pod.node for pod in (*execution.pods, *execution.stopped) if pod.node),
-    ):
+    pods = (*execution.pods, *execution.stopped)
+    for node in dict.fromkeys((*execution.emptied, *(pod.node for pod in pods if pod.node))):
         require_valid_name(file, "Node", node)
     for field, lists in (("unsteered", execution.unsteered), ("related", execution.related)):
         require_safe_text(
             file, f"execution.{field}", *lists, *(text for texts in lists.values() for text in texts)
         )
-    for pod in (*execution.pods, *execution.stopped):
+    for pod in pods:
         require_valid_name(file, "Pod", pod.pod, pod.uid)
         require_safe_text(file, f"Pod {pod.pod}", pod.uid, pod.owner, *pod.requests)
         if (pod.replacement or pod.owner) and "/" not in pod.owner:
@@ -176,7 +176,7 @@ def _require_valid_steps(file: str, moves: Moves) -> None:
             evicted.discard(pod.pod)
         else:  # `leave`
             valid = True
-        n_fields_set = sum(value is not None for value in vars(step).values())
+        n_fields_set = len(vars(step)) - countOf(vars(step).values(), None)
         expected_fields = 2 if step.bind else 1  # a binding also names its node
         if not valid or n_fields_set != expected_fields:
             raise InputError(

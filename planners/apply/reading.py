@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
 _EXPECTED = "a plan, as `kubestow solve -o json` prints it"
 _CLUSTER_SCOPED = ("Node", "PersistentVolume")
+_SAFE_TEXT = re.compile(r"[\w./:=-]*", re.ASCII)
 _UID_REMEDY = "make the plan from a snapshot, --live or the output of `kubectl get -o json`"
 
 
@@ -152,7 +153,7 @@ def require_valid_nodes(file: str, nodes: Iterable[NodePrecondition]) -> None:
 def require_safe_text(file: str, subject: str, *texts: str) -> None:
     """Raise InputError for a string that would break the script's records."""
     for text in texts:
-        if not re.fullmatch(r"[\w./:=-]*", text, re.ASCII):
+        if not _SAFE_TEXT.fullmatch(text):
             raise InputError(file, subject, "", f"{text!r} is not a valid uid, owner, label or taint")
 
 

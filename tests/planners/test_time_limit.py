@@ -1,5 +1,6 @@
 """The planners of moves keep their time limit, do slow steps once, and say what they had no time for."""
 
+import os
 import sys
 from dataclasses import replace
 from threading import Event
@@ -326,11 +327,30 @@ def test_consolidation_does_not_wait_for_overdue_first_bounds(monkeypatch):
     assert "no time to find a bound on the price" in answer.notes[0]
 
 
-def test_estimate_may_use_the_time_that_the_output_of_moves_would_need():
+@needs_fork
+def test_consolidation_computes_the_first_bounds_again_if_their_process_is_lost(monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(consolidation_search, "_MIN_FORKED_PODS", 0)
+    monkeypatch.setattr(consolidation_search, "first_bounds", lambda *_: os._exit(1))
+    monkeypatch.setattr(
+        consolidation_search, "methods", lambda *arguments: [consolidation_search.AggregateBounds(*arguments)]
+    )
+    answer = consolidate(half_empty(), one_group(), apply_changes, options=replace(OPTIONS, workers=2))
+    [price] = (tier for tier in answer.optimal.tiers if tier.name == "price")
+    assert (price.value, price.bound, answer.notes) == (2, 2, ())
+
+
+@pytest.mark.parametrize("needs_another_index, end", [(False, 54), (True, 45)])
+def test_estimate_may_use_the_time_that_the_output_of_moves_would_need(needs_another_index, end):
+    round_ = SimpleNamespace(move_cluster=SimpleNamespace(has_safe_targets=needs_another_index))
     with use_clock(lambda: 0.0), PlannerTimetable(60) as timetable:
         timetable.indexing_seconds = 15
-        timetable.expect(first_plan_seconds=1, output_seconds=13)
-        assert final_passes.end_of_plan_without_moves(timetable) == Deadline(54) > timetable.before_output
+        timetable.expect(first_plan_seconds=1, output_seconds=20)
+        assert (
+            final_passes.end_of_plan_without_moves(round_, timetable)
+            == Deadline(end)
+            > timetable.before_output
+        )
 
 
 def test_output_never_takes_more_than_half_of_the_remaining_time():
