@@ -200,12 +200,20 @@ class MoveOrder(GreedyPass):
     def _evict_placeable(self, victims: Sequence[int], spared: list[int] | None) -> bool:
         """Evict those that have a feasible place, and return whether any has. `spared` gets last replicas."""
         spare_bindings: dict[int, int] = {}  # by class: feasible bindings that no evicted pod waits for
-        evicted = False
+        evicted, allowances, pods = False, self._rules.allowances, self._problem.cluster.pods
+        exhausted: set[int] = set()  # label classes whose budget refuses every further healthy pod
         for victim in victims:
-            class_index = self._replacement_class(victim)
-            if spare_bindings.get(class_index, 1) <= 0 or not self._may_evict(victim):
+            is_healthy, label_class = victim not in allowances.unhealthy, pods[victim].label_class
+            if is_healthy and label_class in exhausted:
                 continue
-            if spared is not None and self._rules.allowances.replicas.is_last(self._state, victim):
+            class_index = self._replacement_class(victim)
+            if spare_bindings.get(class_index, 1) <= 0:
+                continue
+            if not self._may_evict(victim):
+                if is_healthy and allowances.refusing_budget(self._state, victim):
+                    exhausted.add(label_class)
+                continue
+            if spared is not None and allowances.replicas.is_last(self._state, victim):
                 spared.append(victim)
                 continue
             if class_index not in spare_bindings:

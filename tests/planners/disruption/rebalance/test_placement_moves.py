@@ -4,11 +4,12 @@ from collections import Counter
 
 import pytest
 from support.builders.lifecycle import MEMBER, cluster, gang, replicas
-from support.builders.what_if import node, pod, workload
+from support.builders.what_if import budget, node, pod, workload
 
 from kubestow.encoders.build import build_problem
+from kubestow.framework.planning.moves.allowances import Allowances
 from kubestow.planners.disruption.rebalance.assignment import Relocations
-from kubestow.planners.disruption.rebalance.decoding import outcome_of, passes_replay
+from kubestow.planners.disruption.rebalance.decoding import batches, outcome_of, passes_replay
 from kubestow.planners.disruption.rebalance.order import closest_moves
 from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.solver.deadline import NEVER
@@ -53,3 +54,19 @@ def test_first_order_keeps_a_ready_replica_if_it_can():
     moves = closest_moves(problem, Relocations(tuple(round_.mobility.replacement_by_pod), {(0, 2): 2}), NEVER)
     assert len(moves) == 6
     assert not round_.mobility.rules.allowances.replicas.outages(moves)
+
+
+def test_order_does_not_ask_an_exhausted_budget_about_each_replica(monkeypatch):
+    calls, may_evict = [], Allowances.may_evict
+    monkeypatch.setattr(Allowances, "may_evict", lambda *args: calls.append(1) or may_evict(*args))
+    snapshot = cluster(
+        node("a", cpu="30"), node("b", cpu="30"), budget(maxUnavailable=1), *replicas("a" * 30)
+    )
+    round_ = move_round(snapshot, MoveRequest(goal="pack"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    calls.clear()
+    moves = closest_moves(
+        problem, Relocations(tuple(round_.mobility.replacement_by_pod), {(0, 1): 30}), NEVER
+    )
+    assert (batches(moves), len(moves)) == (30, 90)
+    assert len(calls) <= 2 * 30
