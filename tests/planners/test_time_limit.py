@@ -346,11 +346,8 @@ def test_estimate_may_use_the_time_that_the_output_of_moves_would_need(needs_ano
     with use_clock(lambda: 0.0), PlannerTimetable(60) as timetable:
         timetable.indexing_seconds = 15
         timetable.expect(first_plan_seconds=1, output_seconds=20)
-        assert (
-            final_passes.end_of_plan_without_moves(round_, timetable)
-            == Deadline(end)
-            > timetable.before_output
-        )
+        assert final_passes.end_of_plan_without_moves(round_, timetable) == Deadline(end)
+        assert timetable.before_output == Deadline(40)
 
 
 def test_output_never_takes_more_than_half_of_the_remaining_time():

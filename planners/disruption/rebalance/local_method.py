@@ -43,8 +43,11 @@ if TYPE_CHECKING:
     from .placement import Placement
     from .state import MoveState
 
-# The largest share of the remaining time for the first placement.
-_START_SHARE: Final = 0.4
+# The shares of the remaining time between which the first placement's lies. It leaves this multiple of the
+# time for indexing to build its plan.
+_MIN_START_SHARE: Final = 0.2
+_MAX_START_SHARE: Final = 0.4
+_START_RESERVE_PER_INDEXING: Final = 2.0
 # Seconds of a first turn: a base, and more for each pod.
 _FIRST_TURN_SECONDS: Final = 0.25
 _SECONDS_PER_POD: Final = 1e-4
@@ -137,7 +140,9 @@ class LocalMoves(Method):
         if self._search is None:
             kernel = search_kernel.run_task if compiled is None else compiled  # the former is interpreted
             self._search = MoveLocalSearch(state.problem, state.relaxation, kernel, state.options.seed)
-            self._search.start(state.deadline.fraction(_START_SHARE))
+            end = state.deadline.reserving(_START_RESERVE_PER_INDEXING * state.indexing_seconds)
+            end = max(end, state.deadline.fraction(_MIN_START_SHARE))
+            self._search.start(min(end, state.deadline.fraction(_MAX_START_SHARE)))
         elif compiled is not None:
             self._search.placement.kernel = compiled
         if self._modelled_costs(state.incumbent.valuation) < self._search.costs:

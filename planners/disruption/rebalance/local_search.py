@@ -93,14 +93,17 @@ class _Insertion(NamedTuple):
     extra_moves: int
 
 
-# `_close_most` tries every pod with these settings. It then repeats `_MAKING_WAY` for a share of its time.
-_FIRST_SWEEPS: Final = _Insertion(1, extra_moves=0), _Insertion(_PATIENCE // 8, extra_moves=0)
+# `_close_most` tries every pod with these settings, the last two for shares of its remaining time.
+_QUICK: Final = _Insertion(1, extra_moves=0)
+_PATIENT: Final = _Insertion(_PATIENCE // 8, extra_moves=0)
+_PATIENT_SHARE: Final = 0.6
 _MAKING_WAY: Final = _Insertion(_PATIENCE, extra_moves=2)
 _MAKING_WAY_SHARE: Final = 0.7
 # It then reopens a node for so many leftover pods, mostly their own, until that fails many times in a row.
 _PODS_PER_REOPENING: Final = 64
 _OWN_NODE_SHARE: Final = 0.7
 _MAX_REOPENINGS: Final = 16
+_REOPENING_SHARE: Final = 0.2  # of the remaining time, for the patient try after each reopening
 _CLOSING_GRACE: Final = 2.0  # seconds after its deadline in which it still places pods
 
 
@@ -261,17 +264,23 @@ class MoveLocalSearch(NodeExchange):
         self._in_use[nodes] = False
         placement.assign(np.where(np.isin(before.nodes, nodes), OUT, before.nodes))
         for rank, max_absent in enumerate(before.n_absent_by_rank):
-            for insertion in _FIRST_SWEEPS:
-                self._sweep(rank, before, insertion, end)
+            self._sweep(rank, before, _QUICK, end)
+            share = deadline.fraction(_PATIENT_SHARE)
+            self._sweep(rank, before, _PATIENT, share)
             # Pods that could stay may have to make way, as in a zone that only some of the others can leave.
-            making_way = deadline.fraction(_MAKING_WAY_SHARE)
+            making_way = share if share.expired else deadline.fraction(_MAKING_WAY_SHARE)
             while self._sweep(rank, before, _MAKING_WAY, making_way):
                 pass
             n_failures = 0
             while placement.n_absent_by_rank[rank] > max_absent and n_failures < _MAX_REOPENINGS:
                 pods = self._displaced_pods(rank, before)
                 opened = self._reopen_for(pods[: 1 + len(pods) // _PODS_PER_REOPENING], before.nodes, nodes)
-                n_failures = 0 if self._sweep(rank, before, _FIRST_SWEEPS[1], end) else n_failures + 1
+                share = deadline.fraction(_REOPENING_SHARE)
+                has_gained = self._sweep(rank, before, _PATIENT, share)
+                if share.expired:  # a looser packing is better than none
+                    has_gained |= self._sweep(rank, before, _QUICK, end)
+                    has_gained = has_gained or self._sweep(rank, before, _PATIENT, end)
+                n_failures = 0 if has_gained else n_failures + 1
                 self._in_use[opened] = np.isin(opened, placement.node)
         return self._keep_or_restore(before)
 

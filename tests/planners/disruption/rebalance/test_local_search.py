@@ -18,7 +18,7 @@ from kubestow.planners.disruption.rebalance.round import MoveRequest, move_round
 from kubestow.planners.disruption.rebalance.search import MoveSearch
 from kubestow.planners.packing.aggregate import relaxation as relaxation_module
 from kubestow.planners.packing.lexicographic import LexicographicResult
-from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.deadline import NEVER, Deadline, use_clock
 from kubestow.solver.kernel.search import run_task
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.search.scheduler import schedule
@@ -206,6 +206,24 @@ def test_first_placement_reopens_only_the_nodes_that_leftover_pods_need():
     with metering():
         assert local._close_most([2, 3, 4], Deadline(0))  # noqa: SLF001
     assert local.placement.may_receive_pods.tolist() == [True, True, True, False, False]
+
+
+def test_first_placement_keeps_its_gain_if_patient_tries_are_too_slow(monkeypatch):
+    """Two pods fit on a node. The start closes all nodes but one, and a patient try takes all its time."""
+    round_ = move_round(loaded(*["4"] * 12), MoveRequest(goal="free-nodes"))
+    problem = build_problem(round_.cluster, mobility=round_.mobility)
+    local = MoveLocalSearch(problem, MoveSearch(problem, SolveOptions()).state.relaxation, run_task, seed=0)
+    now, insert_each = [0.0], local.placement.insert_each
+
+    def slow_if_patient(pods, *, patience, deadline, **settings):
+        if patience > 1:
+            now[0] = max(now[0], deadline.at)
+        insert_each(pods, patience=patience, deadline=deadline, **settings)
+
+    monkeypatch.setattr(local.placement, "insert_each", slow_if_patient)
+    with use_clock(lambda: now[0]):
+        assert local._close_most(range(1, 12), Deadline(10))  # noqa: SLF001
+    assert (local.placement.may_receive_pods.sum(), now[0] <= 10) == (6, True)
 
 
 def test_first_placement_moves_a_pod_that_could_stay_out_of_a_needed_zone():
