@@ -17,10 +17,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...framework.build import build_cluster
+from ...framework.cycle.runtime import framework_for
 from ...framework.index.node_selection import required_mask
+from ...framework.planning.measures.group_preferences import fitting_copies
 from ...framework.rules.supported import require_supported
 from ...framework.rules.tolerations import tolerated_mask
 from ...framework.runs.quota_causes import quotas_after
+from ...framework.state.state import State
 from ...models import tiers
 from ...models.errors import Unreplayed, is_interrupt
 from ...models.progress import ignore_progress
@@ -33,12 +36,13 @@ from ..assumptions import of_fit, victim_notes
 from ..causes.grouping import grouped
 from ..causes.root_cause import root_cause
 from ..node_conditions import target_conditions
-from ..timetable import PlannerTimetable
+from ..timetable import PlannerTimetable, is_quick
 from .fit_gangs import can_ungroup, solve_ungrouped
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
+    from ...framework.index.cluster import Cluster
     from ...models.eviction_limits import EvictionLimits
     from ...models.inputs.template import RoundWithCopies, Template
     from ...models.pending import PendingCause
@@ -72,6 +76,9 @@ _MIN_PODS: Final = 256
 # The time that doubling the copies needs, as a multiple of the last greedy run: twice the copies are tried by
 # greedy, and then solved by both schedulers.
 _DOUBLING_COST: Final = 6
+# A round takes this multiple of its greedy run, in which a copy costs as much as so many running pods.
+_ROUND_COST: Final = 2
+_COPY_COST: Final = 6
 
 # The time limit, in seconds, of a search that starts after the deadline.
 _INSTANT: Final = 1e-6
@@ -333,26 +340,47 @@ def _beyond_greedy(
     while n_copies < max_copies:
         start = monotonic()
         round_ = template.add_copies(replace(snapshot, limits=eviction_limits), n_copies)
-        n_placed = _placed_by_greedy(round_, listener, timetable, start)
+        cluster = build_cluster(round_.snapshot, listener)
+        n_placed = _placed_by_greedy(round_, cluster, listener, timetable, start)
         if n_placed < n_copies:
             # The optimum may place more, and a large cluster has no time for another round.
             return min(FIRST_COPIES << (2 * n_placed // FIRST_COPIES).bit_length(), n_copies)
+        seconds = monotonic() - start
+        if not is_quick(seconds) and template.size == 1:
+            # Doubling would be slow, so go straight beyond the free capacity if there is time for that round.
+            n_beyond = min(_copies_by_capacity(round_, cluster) + FIRST_COPIES, max_copies)
+            growth = 1 + _COPY_COST * (n_beyond - n_copies) / (len(snapshot.pods) + _COPY_COST * n_copies)
+            if (
+                n_beyond > n_copies + FIRST_COPIES
+                and timetable.end.remaining >= _ROUND_COST * growth * seconds
+            ):
+                return n_beyond
         may_stop = n_copies * template.size >= _MIN_PODS
-        if may_stop and timetable.end.remaining < _DOUBLING_COST * (monotonic() - start):
+        if may_stop and timetable.end.remaining < _DOUBLING_COST * seconds:
             return n_copies
         n_copies *= 2
     return max_copies
 
 
+def _copies_by_capacity(round_: RoundWithCopies, cluster: Cluster) -> int:
+    """Estimate the copies of a single pod that fit, from the free resources of the nodes that accept it."""
+    i = cluster.pod_index[next(iter(round_.copy_of))]
+    copies = fitting_copies(State.initial(cluster), cluster.pods[i].usage)
+    return int(copies[framework_for(cluster, i).static_mask(i)].sum())
+
+
 def _placed_by_greedy(
-    round_: RoundWithCopies, listener: ProgressListener, timetable: PlannerTimetable, start: float
+    round_: RoundWithCopies,
+    cluster: Cluster,
+    listener: ProgressListener,
+    timetable: PlannerTimetable,
+    start: float,
 ) -> int:
     """Count the copies that greedy places. Warn if there is no time to do that again in the solved round."""
 
     def expect_end_at(end: float) -> None:
         timetable.warn_unless_time_for(end - peek_clock() + end - start)
 
-    cluster = build_cluster(round_.snapshot, listener)
     require_supported(cluster)
     outcome, _ = greedy_outcome(cluster, listener=GreedyPace(listener, expect_end_at))
     expect_end_at(peek_clock())

@@ -57,7 +57,13 @@ def _proof_suffix(answer: Fit) -> str:
         return ", as many as requested"
     if best.proven:
         return ", proven (unchecked)" if best.checked is False else ", proven"
-    return ", not proven" if best.bound is None else f", not proven: at most {best.bound}"
+    if best.bound is not None:
+        return f", not proven: at most {best.bound}"
+    return (
+        ", not proven: all that were tried fit, so more may"
+        if best.copies == answer.tried
+        else ", not proven"
+    )
 
 
 def _nodes(answer: Fit) -> list[RenderableType]:

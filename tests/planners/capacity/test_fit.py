@@ -17,6 +17,7 @@ from kubestow.models.inputs.template import Template
 from kubestow.models.progress import BACKGROUND_WORK
 from kubestow.planners.capacity.fit import FIRST_COPIES, FitOptions, fit
 from kubestow.planners.capacity.fit_gangs import can_ungroup
+from kubestow.reports.changes.fit import fit_report
 from kubestow.solver.api import solve_both_rounds
 from kubestow.solver.deadline import use_clock
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
@@ -308,7 +309,21 @@ def test_note_advises_a_limit_if_there_was_no_time_for_more_copies(monkeypatch):
     with use_clock(lambda: now[0]):
         answer = fit(cluster(node("n", cpu="40")), ONE, FitOptions(), replace(OPTIONS, time_limit=10))
     assert (answer.optimal.copies, answer.optimal.bound) == (16, None)
+    assert "all that were tried fit, so more may" in fit_report(answer).renderables[1].plain
     assert answer.notes == ("the time limit left no time to try more than 16 copies; raise it to 50 s",)
+
+
+def test_slow_trial_is_followed_by_one_round_beyond_the_free_capacity(monkeypatch):
+    now = [0.0]
+
+    def slow_greedy(*args, **keywords):
+        now[0] += 2
+        return greedy_outcome(*args, **keywords)
+
+    monkeypatch.setattr("kubestow.planners.capacity.fit.greedy_outcome", slow_greedy)
+    with use_clock(lambda: now[0]):
+        answer = fit(cluster(node("n", cpu="100")), ONE, FitOptions(), replace(OPTIONS, time_limit=60))
+    assert (answer.optimal.copies, answer.optimal.proven, answer.tried, now[0]) == (100, True, 116, 2)
 
 
 def test_short_limit_is_announced_and_noted_once(monkeypatch):
