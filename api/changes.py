@@ -18,6 +18,7 @@ from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
 from ..models.memory import collection_paused
 from ..models.results.rebalance import GOALS
+from ..planners.timetable import PlannerTimetable
 from ..solver.failures import collecting_errors
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
@@ -185,6 +186,7 @@ def drain(
     """
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
+    from ..planners.apply.execution import execution_in_time
     from ..planners.disruption.moves.drain import DrainOptions
     from ..planners.disruption.moves.drain import drain as find_order
     from ..planners.disruption.moves.node_selection import chosen_nodes
@@ -208,8 +210,18 @@ def drain(
     request = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     selected = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=all_nodes)
     snapshot = with_new_pods_running(cluster.snapshot)
-    answer = find_order(snapshot, selected, request, options, progress, **progress_arguments(progress))
-    return _advice_on_running_pods(answer, cluster, snapshot)
+    timetable = PlannerTimetable(options.time_limit)
+    answer = find_order(
+        snapshot,
+        selected,
+        request,
+        options,
+        progress,
+        execution_of=execution_in_time,
+        timetable=timetable,
+        **progress_arguments(progress),
+    )
+    return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 
 @collecting_errors()
@@ -259,6 +271,7 @@ def rebalance(
     )
     options, cluster = search_options(search), planner_cluster(instance)
     snapshot = cluster.snapshot if goal == "admit" else with_new_pods_running(cluster.snapshot)
+    timetable = PlannerTimetable(options.time_limit)
     answer = search_moves(
         snapshot,
         request,
@@ -266,12 +279,13 @@ def rebalance(
         progress,
         frontier=frontier,
         execution_of=execution_in_time,
+        timetable=timetable,
         **progress_arguments(progress),
     )
     if goal != "admit":
-        return _advice_on_running_pods(answer, cluster, snapshot)
+        return _advice_on_running_pods(answer, cluster, timetable, snapshot)
     answer = with_notes_and_conditions(answer, (), conditions_on(snapshot))  # also on pods that stay pending
-    return _applicable_advice(answer, cluster, cluster.notes)
+    return _applicable_advice(answer, cluster, timetable, cluster.notes)
 
 
 @collecting_errors()
@@ -366,6 +380,7 @@ def consolidate(
     options, cluster = search_options(search), planner_cluster(instance)
     catalogue, snapshot, notes = _offers(catalogue, cluster.snapshot, moving=True)
     pool_rules = PoolRules(catalogue, snapshot, only_copies=not node_groups)
+    timetable = PlannerTimetable(options.time_limit)
     answer = plan_consolidation(
         pool_rules.with_offered_domains(),
         catalogue,
@@ -375,17 +390,20 @@ def consolidate(
         options,
         begin=begin,
         applied_to=cluster.snapshot,
+        timetable=timetable,
         **progress_arguments(progress),
     )
     conditions = (
         *pool_rules.conditions(answer.optimal.bought, answer.optimal.moves),
         *conditions_for_new_nodes(snapshot, sum(each.count for each in answer.optimal.bought)),
     )
-    answer = with_notes_and_conditions(answer, pool_rules.notes(), conditions)
-    return _applicable_advice(answer, cluster, (*cluster.notes, *notes))
+    answer = with_notes_and_conditions(answer, (), conditions)
+    return _applicable_advice(answer, cluster, timetable, (*cluster.notes, *notes, *pool_rules.notes()))
 
 
-def _advice_on_running_pods(answer: MoveAnswer, cluster: Cluster, snapshot: Snapshot) -> Advice[MoveAnswer]:
+def _advice_on_running_pods(
+    answer: MoveAnswer, cluster: Cluster, timetable: PlannerTimetable, snapshot: Snapshot
+) -> Advice[MoveAnswer]:
     """Finish an answer that places no pending pod. In `snapshot`, the cluster's expanded pods run."""
     from ..models.moves import NEW_PODS_RUN
     from ..models.results.drain import Drain
@@ -397,22 +415,26 @@ def _advice_on_running_pods(answer: MoveAnswer, cluster: Cluster, snapshot: Snap
     takes_nodes = answer.verdict == "possible" if isinstance(answer, Drain) else emptied_nodes(answer)
     if takes_nodes or snapshot.expanded:
         answer = with_notes_and_conditions(answer, (), pending_pod_conditions(snapshot))
-    return _applicable_advice(answer, cluster, (*cluster.notes, *pending_pod_notes(snapshot)), snapshot)
+    return _applicable_advice(
+        answer, cluster, timetable, (*cluster.notes, *pending_pod_notes(snapshot)), snapshot
+    )
 
 
 @collection_paused()
 def _applicable_advice(
-    answer: MoveAnswer, cluster: Cluster, notes: Sequence[str], snapshot: Snapshot | None = None
+    answer: MoveAnswer,
+    cluster: Cluster,
+    timetable: PlannerTimetable,
+    notes: Sequence[str],
+    snapshot: Snapshot | None = None,
 ) -> Advice[MoveAnswer]:
-    """Add to an answer its notes, its conditions, and the details that `kubestow apply-plan` needs."""
-    from ..models.results.drain import Drain
-    from ..planners.apply.execution import with_execution, with_refusal
+    """Add to an answer its notes, its conditions, and why `kubestow apply-plan` would refuse it."""
+    from ..planners.apply.execution import with_refusal
 
     snapshot = snapshot or cluster.snapshot
     conditions = conditions_for_moves(answer, snapshot)
-    # The other planners add the execution themselves, from their own index and within their time limit.
-    lacks_execution = isinstance(answer, Drain)
-    answer = with_execution(answer, snapshot) if lacks_execution else with_refusal(answer)
+    answer = with_refusal(answer)
+    answer = answer.model_copy(update={"notes": timetable.notes()})  # with the time of the steps above
     return made_from(Advice(with_notes_and_conditions(answer, notes, conditions)), cluster)
 
 

@@ -17,6 +17,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
+UNFINISHED: Final = "finish the baseline (its result is partial)"
+"""What `omit` records if a baseline was cut short."""
+
 # The rest of a round of moves, its first plan and its output, as a multiple of the time to index the input.
 _MOVES_PER_INPUT_INDEX: Final = 6.0
 # A step of at most this length runs however late it is, so that small answers are always complete.
@@ -111,6 +114,13 @@ class PlannerTimetable:
                 return step()
         self.omit(purpose)
         return None
+
+    def has_time(self, purpose: str, seconds: float) -> bool:
+        """Whether an optional step of about some seconds, which cannot be aborted, ends before the output."""
+        fits = is_quick(seconds) or seconds <= self.before_output.remaining
+        if not fits:
+            self.omit(purpose)
+        return fits
 
     def omit(self, purpose: str) -> None:
         """Record that there was no time for something, given as the words after "to"."""

@@ -145,6 +145,10 @@ class DrainBaseline(PlanModel):
         The `stranded` pods by root cause.
     blocked : int
         Unmovable pods, which make the drain fail before it starts. The other fields ignore them.
+    failed_jobs : tuple of str
+        Jobs that lose more pods than they may retry, as a rolling drain can evict a pod several times.
+    timed_out : bool
+        Whether the time limit ended the simulation.
     """
 
     finished: bool
@@ -154,6 +158,8 @@ class DrainBaseline(PlanModel):
     refused: tuple[RefusedEviction, ...]
     blocked: int
     causes: tuple[PendingCause, ...] = ()
+    failed_jobs: tuple[str, ...] = ()
+    timed_out: bool = False
 
 
 class DrainStats(PlanModel):

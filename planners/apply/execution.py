@@ -59,11 +59,6 @@ _PRINTING_SHARE: Final = 0.9
 _MAX_QUICK_BINDINGS: Final = 1_000
 
 
-def with_execution(answer: MoveAnswer, snapshot: Snapshot) -> MoveAnswer:
-    """Return the answer with its `execution`, if it has anything to apply."""
-    return with_refusal(answer.model_copy(update={"execution": _build_execution(answer, snapshot)}))
-
-
 def with_refusal(answer: MoveAnswer) -> MoveAnswer:
     """Return an answer whose `execution` says why `apply-plan` would refuse it, if it would."""
     if answer.execution is None or (refusal := _refusal_of(answer)) is None:
@@ -73,7 +68,7 @@ def with_refusal(answer: MoveAnswer) -> MoveAnswer:
 
 
 def execution_in_time(
-    answer: Rebalance | Consolidation,
+    answer: Drain | Rebalance | Consolidation,
     snapshot: Snapshot,
     planned: MoveCluster,
     options: SolveOptions,
@@ -84,12 +79,16 @@ def execution_in_time(
     If kube-scheduler cannot be simulated in time, the pods are steered, by gates.
     """
     deadline = timetable.end.reserving(_PRINTING_SHARE * timetable.output_seconds)
-    n_bindings = len(answer.optimal.moves) + len(answer.optimal.bindings)
+    n_bindings = (
+        answer.moves
+        if isinstance(answer, Drain)
+        else len(answer.optimal.moves) + len(answer.optimal.bindings)
+    )
     if n_bindings <= _MAX_QUICK_BINDINGS:
         deadline = at_least_quick(deadline)
     forked = is_worth_forking(options, n_bindings)
     with collection_paused():
-        return _build_execution(answer, snapshot, planned, deadline, forked=forked)
+        return build_execution(answer, snapshot, planned, deadline, forked=forked)
 
 
 def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
@@ -118,7 +117,7 @@ def _is_as_scheduled(planned: MoveCluster, snapshot: Snapshot) -> bool:
     )
 
 
-def _build_execution(
+def build_execution(
     answer: Drain | Rebalance | Consolidation,
     snapshot: Snapshot,
     planned: MoveCluster | None = None,

@@ -84,6 +84,10 @@ def _baseline_summary(baseline: DrainBaseline, nodes: int) -> str:
         parts.append(_stranded_text(len(baseline.stranded)))
     if baseline.refused:
         parts.append(f"stuck at {count(len(baseline.refused), 'pod')} blocked by PDBs")
+    if baseline.failed_jobs:
+        parts.append(f"repeated evictions fail Job {listed(baseline.failed_jobs, 3)}")
+    if baseline.timed_out:
+        parts.append("the time limit ended its simulation")
     if baseline.blocked:
         parts.append(f"refused because of {count(baseline.blocked, 'pod')} that may not move")
     return "; ".join(parts)

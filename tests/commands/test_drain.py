@@ -122,7 +122,7 @@ def test_interrupt_prints_best_answer_so_far(arguments, verdict, monkeypatch):
 
 
 def test_interrupt_before_baseline_prints_nothing(monkeypatch):
-    def interrupt(self):
+    def interrupt(*_):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(InNameOrder, "run", interrupt)

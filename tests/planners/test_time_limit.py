@@ -11,6 +11,7 @@ from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, group, node, pod
 from support.generators.consolidation import best_costs, costs_of, tiny_consolidation
 from support.generators.moves import moves_round
+from support.runners.execution import with_execution
 from support.sweeps import seeds
 
 import kubestow as ks
@@ -33,12 +34,14 @@ from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.planners.capacity.provision.tally import FirstFitPacker
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
-from kubestow.planners.disruption.moves import replay
+from kubestow.planners.disruption.moves import drain_search, replay
+from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.steps import steps_of
 from kubestow.planners.disruption.rebalance import api, decoding, final_passes
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.planners.timetable import PlannerTimetable
 from kubestow.reports.changes.consolidation import consolidation_report
+from kubestow.reports.changes.drain import drain_report
 from kubestow.solver import baseline_run
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 
@@ -267,7 +270,72 @@ def test_execution_from_the_planners_index_equals_that_from_a_new_one(goal, seed
             if answer.optimal.moves:
                 break
     assert answer.optimal.moves
-    assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
+    assert execution.with_refusal(answer) == with_execution(answer, snapshot)
+
+
+@pytest.mark.parametrize("seed", seeds(8, 200))
+@pytest.mark.parametrize("rolling", [None, 1])
+def test_execution_of_a_drain_from_its_own_index_equals_that_from_a_new_one(rolling, seed):
+    request = DrainOptions(rolling=rolling, leave_unmovable=True)
+    for attempt in range(100 * seed, 100 * seed + 100):
+        snapshot = moves_round(attempt, waiting=True)
+        names = [each.name for each in snapshot.nodes[: 2 if rolling else 1]]
+        answer = drain(snapshot, names, request, OPTIONS, execution_of=execution_in_time)
+        if answer.moves:
+            break
+    assert answer.moves
+    assert execution.with_refusal(answer) == with_execution(answer, snapshot)
+
+
+@pytest.mark.parametrize("planner", [ks.drain, ks.rebalance, ks.consolidate])
+def test_late_note_includes_the_work_after_the_planner(planner, monkeypatch):
+    now, arguments = [0.0], {ks.drain: ["n0"], ks.rebalance: "free-nodes", ks.consolidate: one_group()}
+
+    def slow_conditions(*_):
+        now[0] += 90
+        return ()
+
+    monkeypatch.setattr("kubestow.api.changes.conditions_for_moves", slow_conditions)
+    with use_clock(lambda: now[0]):
+        notes = planner(half_empty(), arguments[planner]).answer.notes
+    assert sum("finishing 90.0 s" in note for note in notes) == 1
+
+
+def test_unfinished_drain_in_name_order_is_noted(monkeypatch):
+    monkeypatch.setattr(drain_search, "at_least_quick", lambda _: PAST)
+    answer = drain(half_empty(), ["n0"], DrainOptions(), OPTIONS)
+    baseline = answer.in_name_order
+    assert (answer.verdict, answer.notes) == ("possible", (UNFINISHED,))
+    assert (baseline.finished, baseline.timed_out) == (False, True)
+    assert drain_report(answer).renderables[2].plain.endswith("the time limit ended its simulation")
+
+
+def test_drain_without_time_warns_early_and_keeps_its_first_order():
+    now, remarks = [0.0], set()
+
+    def slow_indexing(phase, done=0, total=0):
+        now[0] = 30
+        remarks.update(text for text in BACKGROUND_WORK if phase.startswith("draining") and "limit" in text)
+
+    with use_clock(lambda: now[0]):
+        options = replace(OPTIONS, time_limit=10)
+        answer = drain(half_empty(), ["n0"], DrainOptions(), options, watch=slow_indexing)
+    assert (answer.verdict, answer.stats.verified) == ("possible", True)
+    assert remarks == {"too little time for this input: --time-limit 150 would do"}
+    assert "no time to apply the pods' preferences" in answer.notes[0]
+    assert "exceeded: indexing 30.0 s" in answer.notes[1]
+    assert answer.notes[1].endswith("raise the limit to 150 s")
+
+
+@needs_fork
+def test_drain_with_a_forked_baseline_equals_the_inline_one(monkeypatch):
+    arguments = half_empty(), ["n0", "n1", "n2"], DrainOptions(rolling=1), replace(OPTIONS, workers=2)
+    inline = drain(*arguments)
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(drain_search, "_MIN_FORKED_PODS", 0)
+    forked = drain(*arguments)
+    assert inline.in_name_order.finished
+    assert (forked.in_name_order, forked.steps) == (inline.in_name_order, inline.steps)
 
 
 def test_execution_does_not_compare_all_pairs_of_workloads(monkeypatch):
@@ -282,7 +350,7 @@ def test_execution_does_not_compare_all_pairs_of_workloads(monkeypatch):
         calls, matches = [], CompiledSelector.matches
         with monkeypatch.context() as patch:
             patch.setattr(CompiledSelector, "matches", lambda *args: calls.append(1) or matches(*args))
-            assert len(execution.with_execution(answer, snapshot).execution.pods) == n_workloads
+            assert len(with_execution(answer, snapshot).execution.pods) == n_workloads
         return len(calls)
 
     assert selector_tests(20) <= 2.2 * selector_tests(10)
@@ -311,7 +379,7 @@ def test_consolidation_with_forked_bounds_and_baseline_is_optimal(seed, monkeypa
     answer = consolidate(snapshot, catalogue, apply_changes, options=options, applied_to=snapshot)
     assert costs_of(answer.optimal) == best_costs(snapshot, catalogue) <= costs_of(answer.heuristic)
     assert answer.status == "OPTIMAL"
-    assert execution.with_refusal(answer) == execution.with_execution(answer, snapshot)
+    assert execution.with_refusal(answer) == with_execution(answer, snapshot)
 
 
 @needs_fork

@@ -65,6 +65,7 @@ def consolidate(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     applied_to: Snapshot | None = None,
+    timetable: PlannerTimetable | None = None,
 ) -> Consolidation:
     """Find the nodes to add and remove so that all running and pending pods fit at the lowest price.
 
@@ -85,6 +86,8 @@ def consolidate(
         Seconds spent loading the input.
     applied_to : Snapshot, optional
         The cluster as kube-scheduler sees it. If it is given, the answer has the details for `apply-plan`.
+    timetable : PlannerTimetable, optional
+        The clock of a caller that goes on to work on the answer.
 
     Raises
     ------
@@ -94,6 +97,7 @@ def consolidate(
         If a plan fails its replay (a bug).
     """
     options = options or SolveOptions()
+    timetable = timetable or PlannerTimetable(options.time_limit)
 
     # An operator may open a PodDisruptionBudget that allows no eviction now. `conditions` names such PDBs if
     # the result depends on them, which `operator_conditions` finds out by solving again without them.
@@ -124,7 +128,7 @@ def consolidate(
                 )
         return None if search_state.best is before else document()
 
-    with PlannerTimetable(options.time_limit) as timetable:
+    with timetable:
         moves = moves or MoveOptions()
         request = build_request(snapshot, catalogue, change, moves, group_label, options, watch)
         search_state, baseline = search(request, timetable, begin, watch)

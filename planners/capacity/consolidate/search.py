@@ -23,12 +23,12 @@ from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
-from ...disruption.rebalance.baseline import UNFINISHED, baseline_deadline
+from ...disruption.rebalance.baseline import baseline_deadline
 from ...disruption.rebalance.final_passes import early_preference_seconds, output_seconds, search_seconds
 from ...disruption.rebalance.search import FIRST_PLAN_PER_INDEXING
 from ...packing.aggregate.relaxation import AggregateMethod
 from ...spare_core import is_worth_forking, prefetching
-from ...timetable import at_least_quick
+from ...timetable import UNFINISHED, at_least_quick
 from ..joint_search import JointModel
 from ..provision.order import PurchaseLimits
 from ..second_opinion import schedule_and_challenge

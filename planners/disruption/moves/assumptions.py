@@ -148,7 +148,7 @@ def drain_assumptions(snapshot: Snapshot, task: DrainTask, *, possible: bool) ->
         "these nodes may be drained, though not removed", filter(protected.__contains__, names)
     )
     restarted = task.move_cluster.rules.allowances.restarted_with
-    elsewhere = [i for i in task.pods if pods[i].initial_node not in task.nodes]
+    elsewhere = [i for i in task.pods if pods[i].initial_node not in task.node_set]
     names_by_assumption = {
         "gang members on other nodes are evicted too": (pods[i].key for i in elsewhere if i not in restarted),
         "these pods on other nodes restart with their group": (

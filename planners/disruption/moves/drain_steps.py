@@ -53,13 +53,13 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
     gangs_elsewhere = [] if task.is_rolling else task.gangs_elsewhere()
     gang_members_elsewhere = {i for pods in gangs_elsewhere for i in pods}
     # A node is being drained from its cordon or its first eviction until it is uncordoned.
-    started: set[int] = set()
+    draining: set[int] = set()
     finished: set[int] = set()
     for number, change in enumerate(changes):
         match change:
             case Cordon(node):
                 cordoned.add(node)
-                started.add(node)
+                draining |= {node} - finished
             case Leave(pod) if pod in node_of:
                 source = node_of.pop(pod)
                 pod_counts[source] -= 1
@@ -67,7 +67,7 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                 # wherever they run. So such a departure neither needs a cordon nor starts a node's drain.
                 if pod in move_cluster.rules.allowances.restarted_with:
                     continue
-                started.add(source)
+                draining |= {source} - finished
                 if source not in cordoned and pod not in gang_members_elsewhere:
                     yield (
                         f"step {number} evicts {move_cluster.cluster.pods[pod].key} from a node that is not "
@@ -80,8 +80,9 @@ def drain_errors(task: DrainTask, changes: Sequence[Change]) -> Iterator[str]:
                 if pod_counts[node]:
                     yield f"step {number} uncordons {task.name(node)} before it is empty"
                 cordoned.discard(node)
+                draining.discard(node)
                 finished.add(node)
-        if task.nodes_at_a_time and len(started - finished) > task.nodes_at_a_time:
+        if task.nodes_at_a_time and len(draining) > task.nodes_at_a_time:
             yield f"step {number} has more than {task.nodes_at_a_time} nodes drained at a time"
     for node in task.nodes:
         is_emptied = node in finished if task.is_rolling else not pod_counts[node]
@@ -127,7 +128,7 @@ class _StageBuilder:
                 self._start_draining(node)
             case Leave(pod) if pod in self._node_of:
                 restarted = pod in self._task.move_cluster.rules.allowances.restarted_with
-                if self._node_of[pod] in self._task.nodes and not restarted:
+                if self._node_of[pod] in self._task.node_set and not restarted:
                     self._start_draining(self._node_of[pod])
                 self._leave(pod)
             case Bind(pod, node):

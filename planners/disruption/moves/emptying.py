@@ -25,6 +25,7 @@ from ....framework.state.moves import Cordon, Uncordon
 from ....solver.plans.apply import apply_moves
 from .obstacles import find_shortage
 from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
+from .retries import SpareRetries
 from .sequence import sequence
 
 if TYPE_CHECKING:
@@ -60,12 +61,15 @@ class NodeEmptier:
         # These two shrink after a failure, and grow after a success.
         self._n_candidates = _MAX_CANDIDATES  # how many nodes are tried first
         self._group_size = task.nodes_at_a_time or 1  # how many nodes are emptied together
+        self._has_emptied_group = False  # whether the last stage had that many, and they are many
         # How often each node has failed on its own; nodes with fewer failures come first.
         self._failures: Counter[int] = Counter()
         self._uncordoned = move_cluster.nodes_except(task.initially_cordoned)
         self._needs_no_drain = move_cluster.nodes_except(task.nodes)
+        self._retries = SpareRetries(move_cluster.rules)
         self._node_choosers = [
-            preferring_nodes(choice, self._needs_no_drain) for choice in (by_scores, by_best_fit)
+            self._retries.restricting(preferring_nodes(choice, self._needs_no_drain))
+            for choice in (by_scores, by_best_fit)
         ]
 
     def run(self) -> Sequence[Change] | None:
@@ -102,6 +106,12 @@ class NodeEmptier:
         placement for single nodes, the solver, and leaving pods pending. All four are tried on the first few
         nodes before any is tried on the rest.
         """
+        # After a group's success the next most likely succeeds too, which saves the tests of capacity.
+        if self._has_emptied_group and (
+            steps := self._stage(tuple(todo[: self._group_size]), self._move_quickly)
+        ):
+            return steps
+        self._has_emptied_group = False
         n_first = max(self._n_candidates, self._group_size)
         for nodes in (todo[:n_first], todo[n_first:]):
             candidates = [n for n in nodes if self._may_have_capacity(n)]
@@ -111,6 +121,7 @@ class NodeEmptier:
                 if steps := self._stage(group, method):
                     self._n_candidates = min(2 * self._n_candidates, _MAX_CANDIDATES)
                     self._group_size = min(2 * len(group), self._task.nodes_at_a_time or 1)
+                    self._has_emptied_group = len(group) == self._group_size >= _MAX_CANDIDATES
                     return steps
                 if len(group) == 1:
                     self._failures[group[0]] += 1
@@ -141,9 +152,13 @@ class NodeEmptier:
         """Cordon some nodes, empty them by a method, and uncordon them if the drain is rolling."""
         uncordoned = self._uncordoned.copy()
         uncordoned[list(nodes)] = False
+        is_final = self._needs_no_drain.copy()
+        is_final[list(nodes)] = True
+        self._retries.begin_stage(self._state, is_final)
         moves = method(largest_first(self._move_cluster.cluster, self._pods_to_move(nodes)), uncordoned)
         if moves is None:
             return None
+        self._retries.end_stage(moves)
         steps = [*(Cordon(n) for n in nodes if self._uncordoned[n]), *moves]
         if self._task.is_rolling:
             steps += [Uncordon(n) for n in nodes if not uncordoned[n]]

@@ -19,6 +19,7 @@ from ....framework.planning.moves.batches import remove_pod
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Bind, Cordon, Uncordon
 from ....models.results.drain import DrainBaseline, RefusedEviction, StrandedPod
+from ....solver.deadline import NEVER, Deadline
 from .blocked import stranded_causes
 from .placing import by_scores, preferring_nodes
 from .staying import staying_pods
@@ -43,10 +44,11 @@ class InNameOrder:
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.move_cluster.rules
+        self._n_evictions_by_job: Counter[str] = Counter()
         self.changes: list[Change] = []
 
-    def run(self) -> DrainBaseline:
-        """Drain, and return the result."""
+    def run(self, deadline: Deadline = NEVER) -> DrainBaseline:
+        """Drain, and return the result. No further node is started after the deadline."""
         emptied: list[int] = []
         remaining: list[int] = []
         nodes, is_rolling = self._task.nodes, self._task.is_rolling
@@ -54,6 +56,8 @@ class InNameOrder:
             self._cordon(nodes)
         size = self._task.nodes_at_a_time or 1
         for group in (nodes[first : first + size] for first in range(0, len(nodes), size)):
+            if deadline.expired:
+                return self._document(emptied, remaining, timed_out=True)
             if is_rolling:
                 self._cordon(group)
             # Evict and schedule until neither makes progress. With `|`, both run in every iteration.
@@ -101,6 +105,8 @@ class InNameOrder:
                     self._in_transit[self._move_cluster.replacement_of(pod)] = pod, node
                     self.changes += remove_pod(self._state, pod)
                     any_evicted = True
+                    if limit := self._rules.allowances.job_of.get(pod):
+                        self._n_evictions_by_job[limit.job] += 1
         return any_evicted
 
     def _schedule(self) -> bool:
@@ -114,17 +120,23 @@ class InNameOrder:
             del self._in_transit[bind.pod]
         return bool(binds)
 
-    def _document(self, emptied: Sequence[int], remaining: Sequence[int]) -> DrainBaseline:
+    def _document(
+        self, emptied: Sequence[int], remaining: Sequence[int], *, timed_out: bool = False
+    ) -> DrainBaseline:
         """Describe the outcome, given the nodes without movable pods and the pods that were not evicted."""
         pods, name = self._move_cluster.cluster.pods, self._task.name
         blocked = Counter(each.node for each in staying_pods(self._task) if each.blocks)
+        jobs = self._rules.allowances.jobs
+        failed_jobs = sorted(job for job, n in self._n_evictions_by_job.items() if n > jobs[job].retries)
+        # After a timeout, a pending pod may yet find a node, so it is not stranded.
+        stranded = {} if timed_out else self._in_transit
         return DrainBaseline(
-            finished=not (remaining or self._in_transit or blocked),
+            finished=not (remaining or stranded or blocked or failed_jobs or timed_out),
             emptied=tuple(node for node in map(name, emptied) if node not in blocked),
             moves=sum(isinstance(change, Bind) for change in self.changes),
             stranded=tuple(
                 StrandedPod(pod=pods[i].key, node=name(n), message=self.message(i))
-                for i, n in self._in_transit.values()
+                for i, n in stranded.values()
             ),
             refused=tuple(
                 RefusedEviction(pod=pods[i].key, node=name(int(self._state.node_of[i])), budget=budget.key)
@@ -132,5 +144,7 @@ class InNameOrder:
                 if (budget := self._rules.allowances.refusing_budget(self._state, i))
             ),
             blocked=blocked.total(),
-            causes=stranded_causes(self._move_cluster, self._state, self._in_transit, self._uncordoned),
+            causes=stranded_causes(self._move_cluster, self._state, stranded, self._uncordoned),
+            failed_jobs=tuple(failed_jobs),
+            timed_out=timed_out,
         )

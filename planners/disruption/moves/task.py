@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from ....framework.build import build_cluster
@@ -62,6 +63,11 @@ class DrainTask:
     initially_cordoned: frozenset[int]
     options: DrainOptions
 
+    @cached_property
+    def node_set(self) -> frozenset[int]:
+        """The nodes to empty, for tests of membership."""
+        return frozenset(self.nodes)
+
     @property
     def nodes_at_a_time(self) -> int | None:
         """How many nodes are drained at a time; None for all at once."""
@@ -90,7 +96,7 @@ class DrainTask:
 
     def gangs_elsewhere(self) -> list[list[int]]:
         """Return the running members on other nodes, for each gang that has members on the drained ones."""
-        cluster, nodes = self.move_cluster.cluster, set(self.nodes)
+        cluster, nodes = self.move_cluster.cluster, self.node_set
         drained_gangs: set[int] = set()
         elsewhere: dict[int, list[int]] = defaultdict(list)
         for i, gang in self.move_cluster.rules.cohort.items():

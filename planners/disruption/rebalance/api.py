@@ -29,9 +29,9 @@ from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
 from ...interruption import Interruption
 from ...node_conditions import move_conditions
 from ...spare_core import is_worth_forking, prefetching
-from ...timetable import PlannerTimetable
+from ...timetable import UNFINISHED, PlannerTimetable
 from ..moves.assumptions import move_assumptions, scale_down_assumptions
-from .baseline import BASELINES, UNFINISHED, Baseline, baseline_deadline, run_baseline
+from .baseline import BASELINES, Baseline, baseline_deadline, run_baseline
 from .decoding import end_of, replayed_end
 from .document import replay_to_document
 from .final_passes import (
@@ -78,6 +78,7 @@ def rebalance(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     execution_of: ExecutionBuilder | None = None,
+    timetable: PlannerTimetable | None = None,
 ) -> Rebalance:
     """Find the moves of running pods that gain most, and of these the fewest.
 
@@ -91,6 +92,8 @@ def rebalance(
         Seconds spent loading the input.
     execution_of : callable, optional
         Returns the details that `apply-plan` needs, within the same time limit.
+    timetable : PlannerTimetable, optional
+        The clock of a caller that goes on to work on the answer.
 
     Returns
     -------
@@ -107,7 +110,8 @@ def rebalance(
     options = options or SolveOptions()
     if options.prefer == request.goal:  # a tie-breaker that equals the goal breaks no tie
         options = replace(options, prefer="none")
-    with PlannerTimetable(options.time_limit) as timetable:
+    timetable = timetable or PlannerTimetable(options.time_limit)
+    with timetable:
         with bulk_allocation():
             round_ = move_round(snapshot, request, timetable.watching_moves(watch))
             problem = build_problem(round_.cluster, watch, round_.mobility)

@@ -31,9 +31,6 @@ BASELINES: Final = {
     "skew": "nothing moves",
 }
 
-UNFINISHED: Final = "finish the baseline (its result is partial)"
-"""What a baseline that stopped at its deadline had no time to do."""
-
 # The baseline's share of the search time: on a core of its own, and before the search. Its replay follows.
 _FORKED_SHARE: Final = 0.7
 _INLINE_SHARE: Final = 0.2

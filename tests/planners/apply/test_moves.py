@@ -14,12 +14,12 @@ from itertools import accumulate
 import pytest
 from click.testing import CliRunner
 from support.control_plane.objects import HOST, ZONE, anti_affinity, bare_pod, node, selector
+from support.runners.execution import with_execution
 
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.models.moves import MoveStep
 from kubestow.models.results.execution import InvolvedPod
-from kubestow.planners.apply.execution import with_execution
 from kubestow.planners.apply.ordering import in_creation_order
 from kubestow.reports.changes.execution import execution_lines
 
