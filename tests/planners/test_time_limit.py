@@ -34,7 +34,7 @@ from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.planners.capacity.provision.tally import FirstFitPacker
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
-from kubestow.planners.disruption.moves import drain_search, replay
+from kubestow.planners.disruption.moves import drain_search, emptying, replay
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.steps import steps_of
 from kubestow.planners.disruption.rebalance import api, decoding, final_passes
@@ -308,6 +308,27 @@ def test_unfinished_drain_in_name_order_is_noted(monkeypatch):
     assert (answer.verdict, answer.notes) == ("possible", (UNFINISHED,))
     assert (baseline.finished, baseline.timed_out) == (False, True)
     assert drain_report(answer).renderables[2].plain.endswith("the time limit ended its simulation")
+
+
+def test_drain_in_name_order_leaves_time_for_the_search_that_follows_it(monkeypatch):
+    """Indexing takes 10 s, so output is expected to take 8.75 s, and the first order 5 s."""
+    now, deadlines, run = [0.0], [], drain_search.InNameOrder.run
+    monkeypatch.setattr(drain_search.InNameOrder, "run", lambda *a: deadlines.append(a[1]) or run(*a))
+
+    def slow_indexing(*_):
+        now[0] = 10
+
+    with use_clock(lambda: now[0]):
+        drain(half_empty(), ["n0"], DrainOptions(), replace(OPTIONS, time_limit=60), watch=slow_indexing)
+    assert deadlines == [Deadline(60 - 8.75 - 5)]
+
+
+def test_rolling_drain_tests_capacity_only_until_a_large_group_succeeds(monkeypatch):
+    calls, find_shortage = [], emptying.find_shortage
+    monkeypatch.setattr(emptying, "find_shortage", lambda *a: calls.append(1) or find_shortage(*a))
+    snapshot = half_empty(96)
+    answer = drain(snapshot, [each.name for each in snapshot.nodes[:48]], DrainOptions(rolling=16), OPTIONS)
+    assert (answer.verdict, len(answer.stages), len(calls)) == ("possible", 3, 16)
 
 
 def test_drain_without_time_warns_early_and_keeps_its_first_order():

@@ -92,10 +92,9 @@ class DrainSearch:
         indexing_seconds = timetable.indexing_seconds = timetable.elapsed
         self._unit_seconds = indexing_seconds * len(task.pods) / max(len(snapshot.pods), 1)
         self._greedy_seconds = _GREEDY_PER_INDEXING * self._unit_seconds  # until it is measured
-        first_plan_seconds = self._greedy_seconds + _REPLAY_PER_INDEXING * self._unit_seconds
-        self.expected_seconds = indexing_seconds + first_plan_seconds
+        self.expected_seconds = indexing_seconds + self._order_seconds
         timetable.expect(
-            first_plan_seconds=first_plan_seconds,
+            first_plan_seconds=self._order_seconds,
             output_seconds=_FIXED_OUTPUT_PER_INDEXING * indexing_seconds
             + _OUTPUT_PER_INDEXING * self._unit_seconds,
         )
@@ -107,6 +106,11 @@ class DrainSearch:
         self._has_reordered = False
 
     @property
+    def _order_seconds(self) -> float:
+        """The time for a greedy search and its replay."""
+        return self._greedy_seconds + _REPLAY_PER_INDEXING * self._unit_seconds
+
+    @property
     def verdict(self) -> Verdict:
         """The final verdict."""
         if self.changes is not None:
@@ -115,11 +119,15 @@ class DrainSearch:
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
     def run(self) -> DrainBaseline:
-        """Search, replay the order, and return the baseline's result. Without that, Ctrl-C is raised."""
+        """Search, replay the order, and return the baseline's result.
+
+        Ctrl-C ends the search, but is raised if the baseline is still running.
+        """
         options, n_pods = self.solver.options, len(self.task.pods)
         forked = is_worth_forking(options, n_pods) and n_pods >= _MIN_FORKED_PODS
         self._watch("draining" if forked else "draining in name order")
-        with prefetching(partial(_run_baseline, self.task, self.solver.deadline), forked=forked) as baseline:
+        deadline = self.solver.deadline.reserving(0 if forked else self._order_seconds)
+        with prefetching(partial(_run_baseline, self.task, deadline), forked=forked) as baseline:
             if not forked:
                 baseline.result()
             with Interruption() as interruption:
@@ -160,8 +168,7 @@ class DrainSearch:
         task = self.task
         if self._has_reordered and self.solver.deadline.expired:
             return None
-        seconds = self._greedy_seconds + _REPLAY_PER_INDEXING * self._unit_seconds
-        if not self._timetable.has_time("look for an order with fewer outages", seconds):
+        if not self._timetable.has_time("look for an order with fewer outages", self._order_seconds):
             return None
         self._has_reordered = True
         changes = NodeEmptier(task, self.solver, self._watch).run()

@@ -19,7 +19,6 @@ from ....framework.planning.moves.batches import remove_pod
 from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Bind, Cordon, Uncordon
 from ....models.results.drain import DrainBaseline, RefusedEviction, StrandedPod
-from ....solver.deadline import NEVER, Deadline
 from .blocked import stranded_causes
 from .placing import by_scores, preferring_nodes
 from .staying import staying_pods
@@ -28,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ....framework.state.moves import Change
+    from ....solver.deadline import Deadline
     from .task import DrainTask
 
 
@@ -47,7 +47,7 @@ class InNameOrder:
         self._n_evictions_by_job: Counter[str] = Counter()
         self.changes: list[Change] = []
 
-    def run(self, deadline: Deadline = NEVER) -> DrainBaseline:
+    def run(self, deadline: Deadline) -> DrainBaseline:
         """Drain, and return the result. No further node is started after the deadline."""
         emptied: list[int] = []
         remaining: list[int] = []
