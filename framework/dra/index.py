@@ -219,6 +219,8 @@ class DeviceIndex:
         used: set[str] = set()
         may_be_freed: set[str] = set()
         for i in self.queued:
+            if not self.cluster.pods[i].pod.spec.resource_claims:
+                continue
             profile = self._profile(i)
             with suppress(UnusableClaimError):
                 keys = [claim.key for claim in self.claims_of(i)]
@@ -265,6 +267,8 @@ class DeviceIndex:
         They cover the pod's own claims, and the keys in `allocated`, the claims that are allocated with it. A
         pod group's claim is reserved for the group. A profile without PreBind reserves only `allocated`.
         """
+        if not self.cluster.pods[i].pod.spec.resource_claims:
+            return [(key, i) for key in allocated]
         profile = self._profile(i)
         pod_claims: tuple[PodClaim, ...] = ()
         with suppress(UnusableClaimError):

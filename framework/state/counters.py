@@ -9,6 +9,7 @@ A *count class* is a set of pods that every matcher treats alike (`index.matcher
 A `Matcher` gives each count class a weight, and `Bins` maps nodes to topology domains.
 """
 
+from collections import deque
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -25,8 +26,14 @@ if TYPE_CHECKING:
 _Key = tuple[int, bool, Bins | None]
 """Identifies a counter: the matcher's number, whether terminating pods are excluded, and the domains."""
 
+_SHORT: Final = 16
+"""A counter of at most this length, such as one by zone, takes less memory than its matcher, and is kept."""
+
 _MAX_CELLS: Final = 2**21
-"""The total length of the counters of one state; beyond it, all are dropped."""
+"""The total length of the other counters of one state; beyond it, the oldest are dropped."""
+
+_MAX_COPIED_CELLS: Final = 2**17
+"""Beyond this total length, a copy starts empty: it needs few of the counters, and builds them again."""
 
 
 class _Update(NamedTuple):
@@ -46,13 +53,14 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_counters", "_keys_by_class", "_members", "_n_nodes", "_updates")
+    __slots__ = ("_cells", "_counters", "_keys_by_class", "_long", "_members", "_n_nodes", "_updates")
 
     def __init__(self, members: CountClassMembers, n_nodes: int) -> None:
         self._members = members
         self._n_nodes = n_nodes
-        self._cells = 0
         self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
+        self._long: deque[_Key] = deque()  # the counters that may be dropped, the oldest first
+        self._cells = 0  # their total length
         # The counters to which the pods of each count class contribute.
         self._keys_by_class: dict[int, tuple[_Key, ...]] = {}
         # A cache for `change`, by count class and by whether the counters exclude terminating pods.
@@ -87,18 +95,26 @@ class Counters:
         if (cached := self._counters.get(key)) is not None:
             _, counts = cached
             return counts
-        if self._cells > _MAX_CELLS:
-            self._cells = 0
-            self._counters = {}
-            self._keys_by_class = {}
-            self._updates = {}
+        while self._cells > _MAX_CELLS:
+            self._drop(self._long.popleft())
         counts = self._count(matcher, bins, node_of, terminating)
         self._counters[key] = (matcher, counts)
-        self._cells += len(counts)
+        if len(counts) > _SHORT:
+            self._long.append(key)
+            self._cells += len(counts)
         for count_class in matcher.weight_by_count_class:
             self._keys_by_class[count_class] = (*self._keys_by_class.get(count_class, ()), key)
             self._updates.pop((count_class, excludes_terminating), None)
         return counts
+
+    def _drop(self, key: _Key) -> None:
+        matcher, counts = self._counters.pop(key)
+        self._cells -= len(counts)
+        for count_class in matcher.weight_by_count_class:
+            self._keys_by_class[count_class] = tuple(
+                [k for k in self._keys_by_class[count_class] if k != key]
+            )
+            self._updates.pop((count_class, key[1]), None)
 
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
@@ -159,7 +175,9 @@ class Counters:
     def copy(self) -> "Counters":
         """Return independent counters."""
         other = type(self)(self._members, self._n_nodes)
-        other._cells = self._cells  # noqa: SLF001
+        if self._cells + _SHORT * len(self._counters) > _MAX_COPIED_CELLS:
+            return other
+        other._cells, other._long = self._cells, self._long.copy()  # noqa: SLF001
         other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
         other._keys_by_class = dict(self._keys_by_class)  # noqa: SLF001
         return other

@@ -56,6 +56,7 @@ def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
     With a size limit of 1, creating the counter of one selector drops that of the other.
     """
     monkeypatch.setattr(counters, "_MAX_CELLS", 1)
+    monkeypatch.setattr(counters, "_SHORT", 0)
     pods = [pod(f"{app}{k}").label(app=app).anti("hostname", {"app": app}) for app in "xy" for k in range(2)]
     index = build_cluster(cluster(node("a"), node("b"), pods))
     all_namespaces = None
