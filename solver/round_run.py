@@ -27,6 +27,7 @@ from ..models.plan import Plan, Stats
 from ..models.progress import FINISHING_PHASE, ignore_progress
 from .backends.interrupts import run_to_the_end
 from .baseline_run import BaselineRun, GreedyResult
+from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
 from .engines.shared_round import SharedRound
@@ -163,6 +164,7 @@ class RoundRun:
             self.baseline.result()
             return None
 
+        prepare_cycles(cluster, len(cluster.pending))
         shared = SharedRound(cluster.snapshot, options, [cluster])
         self.baseline.task = task = BackgroundTask(
             _greedy_task, shared, self.end_of_diagnosis if needs_plan else None

@@ -16,6 +16,8 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached, recently_used
+from ..loops.active import Loops, loops_for
+from ..loops.dry_runs import MAX_RESOURCES
 from ..plugins.base import NodeCapacity
 from ..plugins.node_resources_fit import NodeResourcesFit, ResourceRequests
 from ..state.free_capacity import POD_SLOTS
@@ -40,6 +42,7 @@ _FORCED, _VERSION = -2, -1
 
 _NEVER_FITS: Final = 2**62
 _SIGN_BIT: Final = 63
+_EMPTY: Final[Ints] = np.zeros(0, dtype=np.int64)
 
 
 class DryRunInputs(NamedTuple):
@@ -97,11 +100,7 @@ class CapacityDryRuns:
     def cheapest(self, positions: Ints) -> Candidate:
         """Return the candidate of the lowest `CandidateCost` among some that `helps` marks, at least one."""
         table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).ranks
-        for field in (*table.costs, self._cluster.name_ranks):
-            values = field.take(nodes)
-            if len(nodes := nodes.compress(values == values[values.argmin()])) == 1:
-                break
-        best = nodes.item(0)
+        best = table.cheapest_node(self._cluster, nodes)
         pods = self._victims.pods[:, best].take(table.evicts[best].nonzero()[0])
         victims = tuple(sorted(pods.tolist()[::-1], key=ranks.item))
         return Candidate(best, victims, table.costs.item(_VIOLATIONS, best))
@@ -140,6 +139,10 @@ class DryRunTable:
         """Repeat the dry runs on those of some nodes whose inputs have changed."""
         inputs.victims.prepare(inputs.state, inputs.pdb_tracker, nodes)
         self.last_node = nodes.item(-1)
+        loops = loops_for(inputs.state.cluster)
+        if loops is not None and len(inputs.capacities) <= 1 <= len(inputs.requests.rows) <= MAX_RESOURCES:
+            self._update_by_loop(loops, inputs, nodes)
+            return
         current = _node_inputs(inputs, nodes)
         stale = (current != self._inputs.take(nodes, axis=1)).any(axis=0).nonzero()[0]
         if not stale.size:
@@ -149,6 +152,44 @@ class DryRunTable:
         self._run(inputs, nodes, current)
         for stored, values in zip(self._inputs, current, strict=True):
             stored[nodes] = values
+
+    def cheapest_node(self, cluster: "Cluster", nodes: Ints) -> int:
+        """Return the one of some nodes whose result has the lowest `CandidateCost`."""
+        if (loops := loops_for(cluster)) is not None:
+            return loops.cheapest_node(nodes, self.costs, cluster.name_ranks)
+        for field in (*self.costs, cluster.name_ranks):
+            values = field.take(nodes)
+            if len(nodes := nodes.compress(values == values[values.argmin()])) == 1:
+                break
+        return nodes.item(0)
+
+    def _update_by_loop(self, loops: Loops, inputs: DryRunInputs, nodes: Ints) -> None:
+        cluster, victims = inputs.state.cluster, inputs.victims
+        self._widen_evicts(len(victims.pods))
+        loops.update_dry_runs(
+            nodes,
+            inputs.fit.free_capacity(inputs.state, inputs.i),
+            inputs.requests.table,
+            inputs.capacities[0].spare if inputs.capacities else _EMPTY,
+            inputs.capacities[0].usage if inputs.capacities else _EMPTY,
+            _EMPTY if inputs.forced is None else inputs.forced,
+            victims.versions,
+            victims.pods,
+            victims.sizes,
+            victims.n_compliant,
+            cluster.usage,
+            _weights(cluster),
+            _earliness(cluster),
+            self._inputs,
+            self.fits,
+            self.costs,
+            self.evicts,
+        )
+
+    def _widen_evicts(self, depth: int) -> None:
+        if depth > self.evicts.shape[1]:
+            earlier, self.evicts = self.evicts, np.zeros((len(self.evicts), depth), dtype=np.bool_)
+            self.evicts[:, : earlier.shape[1]] = earlier
 
     def _run(self, inputs: DryRunInputs, nodes: Ints, node_inputs: Ints) -> None:
         cluster, victims, forced = inputs.state.cluster, inputs.victims, node_inputs[_FORCED]
@@ -172,8 +213,7 @@ class DryRunTable:
         )
         for stored, values in zip(self.costs, costs, strict=True):
             stored[nodes] = values
-        if (missing := len(pods) - self.evicts.shape[1]) > 0:
-            self.evicts = np.hstack((self.evicts, np.zeros((len(self.evicts), missing), dtype=np.bool_)))
+        self._widen_evicts(len(pods))
         rows = np.zeros((len(nodes), self.evicts.shape[1]), dtype=np.bool_)
         rows[:, : len(pods)] = evicts.T
         self.evicts[nodes] = rows

@@ -30,9 +30,12 @@ from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Status
 from ..index.caches import recently_used
+from ..loops.active import loops_for
+from ..loops.node_ranks import INFEASIBLE
 from ..plugins import LocalFilter, Plugin, Scope, ScorePlugin
 from ..state.dirty_nodes import NEVER, DirtyNodes
 from .load_cache import LoadCache, NodeResults, Points
+from .resource_ranking import ResourceRanking, resource_ranking
 
 if TYPE_CHECKING:
     from ..definitions.profile import Profile
@@ -44,9 +47,6 @@ _MAX_BYTES: Final = 2**26
 
 _BYTES_PER_NODE: Final = 17
 """The size of a view for each node: two int64 rankings and one Boolean mask."""
-
-_INFEASIBLE: Final = np.iinfo(np.int64).min
-"""The rank of an infeasible node, below all others."""
 
 _MAX_SINGLE_NODES: Final = 64
 """Up to this many nodes are evaluated individually; more are evaluated as a batch."""
@@ -134,7 +134,7 @@ class ClassView:
     Attributes
     ----------
     ranks : int64[N]
-        Each node's rank: the higher the better. `_INFEASIBLE` if a static or local filter rejects it.
+        Each node's rank: the higher the better. `INFEASIBLE` if a static or local filter rejects it.
     relative_scorers : list of ScorePlugin
         The relative scorers, in profile order. Their scores are not part of `ranks`.
     error : Status or None
@@ -149,6 +149,8 @@ class ClassView:
         "_moment",
         "_n_nodes",
         "_node_change_moment",
+        "_nodes",
+        "_ranking",
         "_ranks_view",
         "_static_mask",
         "_static_mask_view",
@@ -166,7 +168,8 @@ class ClassView:
         static_ranking = static.of(cycle_state.pod)
         self._static_ranks = static_ranking.ranks
         n_nodes = len(self._static_ranks)
-        self._n_nodes = n_nodes
+        self._n_nodes, self._nodes = n_nodes, static.nodes
+        self._ranking: ResourceRanking | None = None
         self._moment = NEVER
         self._node_change_moment = NEVER
         self._static_mask: Bools = np.empty(n_nodes, dtype=np.bool_)  # `refresh` fills this and `ranks`
@@ -193,9 +196,14 @@ class ClassView:
         self._ranks_view = self.ranks.data
 
     @property
+    def has_final_ranks(self) -> bool:
+        """Whether `ranks` alone decides among the feasible nodes."""
+        return not self.relative_scorers and self.error is None
+
+    @property
     def passing_mask(self) -> Bools:
         """The nodes that pass every static and local filter; bool[N]."""
-        mask: Bools = self.ranks != _INFEASIBLE
+        mask: Bools = self.ranks != INFEASIBLE
         return mask
 
     def _sharing_key(self, cycle_state: "CycleState", static_ranking: StaticRanking) -> Hashable | None:
@@ -264,11 +272,13 @@ class ClassView:
             Cache for results that depend only on a node's allocatable and requested resources.
         """
         dirty = self._catch_up(cycle_state, state, changed_nodes)
+        if dirty == [] or self._rank_by_loop(cycle_state, state, dirty):
+            return
         if dirty is None or len(dirty) * 4 > self._n_nodes:  # beyond a quarter, evaluating all is faster
             passes = self._static_mask
             for plugin, data in _local_filters(cycle_state):
                 passes = passes & plugin.passing(data, state, cycle_state.pod)
-            self.ranks.fill(_INFEASIBLE)
+            self.ranks.fill(INFEASIBLE)
             passed = passes.nonzero()[0]
             points = self._points(cycle_state, state, passed)
             self.ranks[passed] = self._static_ranks[passed] + points * self._n_nodes
@@ -279,11 +289,33 @@ class ClassView:
             nodes = np.array(stale, dtype=np.int64)
             passes, points = self._evaluate(cycle_state, state, nodes)
             ranks = self._static_ranks[nodes] + points * self._n_nodes
-            self.ranks[nodes] = np.where(passes, ranks, _INFEASIBLE)
+            self.ranks[nodes] = np.where(passes, ranks, INFEASIBLE)
         elif stale:
             self._record(
                 stale, loads.points(view_number, state, stale, partial(self._evaluate, cycle_state, state))
             )
+
+    def _rank_by_loop(self, cycle_state: "CycleState", state: "State", dirty: list[int] | None) -> bool:
+        """Re-evaluate some nodes, or all, if a compiled loop covers this class; return whether one does."""
+        cluster = state.cluster
+        if (loops := loops_for(cluster)) is None:
+            return False
+        self._ranking = self._ranking or resource_ranking(_local_filters(cycle_state), self._local_scorers)
+        if self._ranking is None:
+            return False
+        loops.rank_nodes(
+            self._nodes if dirty is None else np.array(dirty, dtype=np.int64),
+            cluster.allocatable,
+            cluster.allowed_pods,
+            state.requested,
+            state.nonzero,
+            state.pod_count,
+            self._static_mask,
+            self._static_ranks,
+            self.ranks,
+            *self._ranking,
+        )
+        return True
 
     def _catch_up(
         self, cycle_state: "CycleState", state: "State", changed_nodes: DirtyNodes
@@ -301,7 +333,7 @@ class ClassView:
             return pods_changed
         for n in set(fields_changed):
             self._filter_static(cycle_state, n)
-            self.ranks[n] = _INFEASIBLE
+            self.ranks[n] = INFEASIBLE
         return None if pods_changed is None else [*pods_changed, *fields_changed]
 
     def _evaluate(self, cycle_state: "CycleState", state: "State", nodes: Ints) -> NodeResults:
@@ -333,7 +365,7 @@ class ClassView:
         n_nodes = self._n_nodes
         static_ranks, ranks = self._static_ranks_view, self._ranks_view
         for n, points in zip(nodes, results, strict=True):
-            ranks[n] = _INFEASIBLE if points is None else static_ranks[n] + points * n_nodes
+            ranks[n] = INFEASIBLE if points is None else static_ranks[n] + points * n_nodes
 
     def local_scores(self, nodes: Ints) -> Ints:
         """Return the points of some nodes of `passing_mask`; int64[K]."""
@@ -343,7 +375,7 @@ class ClassView:
     def best_node(self) -> int | None:
         """Return the node of `passing_mask` with the highest rank, or None if there is none."""
         n = int(self.ranks.argmax())
-        return n if self._ranks_view[n] != _INFEASIBLE else None
+        return n if self._ranks_view[n] != INFEASIBLE else None
 
     def best(self, passed: Bools) -> int | None:
         """Return the node in `passed` (bool[N]) with the highest rank, or None if there is none."""

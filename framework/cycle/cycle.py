@@ -222,16 +222,24 @@ def _choose_by_view(
 ) -> int | Status | None:
     """Return the best node by the view; None if no node passes, and a `Status` if a scorer fails."""
     i = cycle.pod
-    # Relative scorers depend on the set of feasible nodes. Without any, the view's cached ranks are final.
-    ranks_are_final = not view.relative_scorers and view.error is None
-    if ranks_are_final and cycle.considered_nodes is None:
+    if view.has_final_ranks and cycle.considered_nodes is None:
         # A shortcut that checks only the top-ranked node. If it gives no answer, another node may still pass.
         best = framework.best_node_if_feasible(view, state, i)
         if best is not None:
             return best
-    passed = framework.feasible_mask(view, state, i, cycle.considered_nodes)
-    if ranks_are_final:
+    return best_node(
+        framework, view, state, i, framework.feasible_mask(view, state, i, cycle.considered_nodes)
+    )
+
+
+def best_node(
+    framework: "Framework", view: "ClassView", state: "State", i: int, passed: Bools
+) -> int | Status | None:
+    """Return the best of some feasible nodes; None if there is none, and a `Status` if a scorer fails."""
+    if view.has_final_ranks:
         return view.best(passed)
+    if (best := framework.best_node_by_loop(view, state, i, passed)) is not None:
+        return best if best >= 0 else None
     nodes = passed.nonzero()[0]
     if not len(nodes):
         return None

@@ -23,11 +23,13 @@ from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
 from ..index.caches import Dependency, cached, cached_values
+from ..loops.active import loops_for
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
 from ..plugins.lost_state import LostScore, without_pre_filter
 from ..plugins.node_affinity import NodeAffinity
-from ..plugins.node_resources_fit import NodeResourcesFit, any_shortage
+from ..plugins.node_resources_fit import NodeResourcesFit
+from ..plugins.pod_topology_spread import PodTopologySpread
 from ..plugins.queue_quota import QueueQuota
 from ..state.nominations import pod_priorities
 from ..state.state import NO_ALLOCATIONS
@@ -335,7 +337,7 @@ class Framework:
         if state.nominated and np.count_nonzero(passed):
             for plugin, data in cycle.active_filters:
                 if isinstance(plugin, NodeResourcesFit):
-                    passed = passed & ~any_shortage(plugin.shortages(data, plugin.free_capacity(state, i)))
+                    plugin.exclude_reserved_nodes(data, state, i, passed)
                 elif (nominees := self._relevant_nominees(plugin, data, state, i)) is not None:
                     none_rejected = np.zeros(len(passed), dtype=np.uint8)
                     passed = passed & (verdicts_after(plugin, data, state, i, none_rejected, nominees) == 0)
@@ -356,6 +358,18 @@ class Framework:
             if plugin.scope is Scope.CLUSTER and plugin.check(plugin.fork(data, state, i, n)):
                 return None
         return n
+
+    def best_node_by_loop(self, view: ClassView, state: "State", i: int, passed: Bools) -> int | None:
+        """Return the best node in `passed`, or -1 if it is empty; None if no compiled loop covers pod i."""
+        loops = loops_for(self.cluster)
+        if loops is None or view.error is not None or len(view.relative_scorers) != 1:
+            return None
+        [scorer] = view.relative_scorers
+        if type(scorer) is not PodTopologySpread:
+            return None
+        return scorer.best_node_by_loop(
+            loops, state, i, passed, view.ranks, self.profile.weights[scorer.name]
+        )
 
     def totals(self, view: ClassView, state: "State", i: int, nodes: Ints) -> Ints | Status:
         """Return the total scores of feasible nodes (int64[K]), equal to the sum of the results of `score`.

@@ -14,6 +14,7 @@ most_allocated.go, requested_to_capacity_ratio.go).
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar, Final, cast
 
 import numpy as np
@@ -28,6 +29,7 @@ from ..dra.extended import mapped_resources
 from ..dra.extended import nodes_with_allocatable as nodes_that_offer
 from ..index.caches import Dependency, cached, recently_used
 from ..index.shortfalls import Shortfall, short_of
+from ..loops.active import loops_for
 from ..rules.scored_resources import Amounts, ScoredResources
 from ..state.free_capacity import POD_SLOTS, FreeCapacity, free_on
 from .base import MAX_NODE_SCORE, LocalFilter, Nodes, ScorePlugin, Verdicts
@@ -48,7 +50,7 @@ _MAX_PRIORITIES: Final = 8
 """The number of priorities whose free capacity is cached; the least recently used are dropped first."""
 
 
-@dataclass(slots=True, eq=False)
+@dataclass(eq=False)
 class ResourceRequests:
     """The resources that a pod requests, as parallel lists.
 
@@ -59,6 +61,11 @@ class ResourceRequests:
     rows: list[int]
     amounts: list[int]
     served_by_devices: list[bool]
+
+    @cached_property
+    def table(self) -> Ints:
+        """The index and the amount of each resource; int64[R, 2]."""
+        return np.array([self.rows, self.amounts], dtype=np.int64).T
 
 
 @dataclass(slots=True, eq=False)
@@ -81,15 +88,16 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         super().__init__(cluster, args)
         fit = cast("NodeResourcesFitArgs", args)
         self._is_checked = checked_resources(cluster, fit)
-        self._strategy = fit.scoring_strategy
-        shape = self._strategy.requested_to_capacity_ratio
-        if self._strategy.type == "RequestedToCapacityRatio":
+        self.strategy = fit.scoring_strategy
+        shape = self.strategy.requested_to_capacity_ratio
+        self.shape: Ints = np.zeros(0, dtype=np.int64)
+        if self.strategy.type == "RequestedToCapacityRatio":
             if shape is None or not shape.shape:
                 raise KubestowError(
                     f"KubeSchedulerConfiguration: {self.name}: scoringStrategy: "
                     "requestedToCapacityRatio.shape needs at least one point"
                 )
-            self._shape = shape_table(shape.shape)
+            self.shape = shape_table(shape.shape)
         self._requests: dict[tuple[int, ...], ResourceRequests] = {}
         self._scored: dict[tuple[int, ...], ScoredResources] = {}
         self._reasons = [f"Insufficient {name}" for name in cluster.resources]
@@ -130,6 +138,24 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
     def passing(self, data: ResourceRequests, state: "State", i: int) -> Bools:
         """Return the nodes that have no shortage."""
         return ~any_shortage(self.shortages(data, self.free_capacity(state)))
+
+    def exclude_reserved_nodes(self, data: ResourceRequests, state: "State", i: int, passed: Bools) -> None:
+        """Clear the nodes of a mask, which all pass now, that lack capacity beside pod i's competitors."""
+        cluster = self.cluster
+        if (loops := loops_for(cluster)) is None or any(data.served_by_devices):
+            passed &= ~any_shortage(self.shortages(data, self.free_capacity(state, i)))
+            return
+        competitors = state.nominations.competing_usage(i)
+        loops.exclude_reserved_nodes(
+            passed,
+            cluster.allocatable,
+            cluster.allowed_pods,
+            state.requested,
+            state.pod_count,
+            competitors.usage,
+            competitors.count,
+            data.table,
+        )
 
     def free_capacity(self, state: "State", i: int | None = None) -> Amounts:
         """Return `FreeCapacity.of` a state; without a pod, nominations are ignored."""
@@ -242,7 +268,7 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         request = self.cluster.pods[i].score_request
         scored = self._scored.get(request)
         if scored is None:
-            scored = ScoredResources.of(self.cluster, i, self._strategy.resources, defaults=True)
+            scored = ScoredResources.of(self.cluster, i, self.strategy.resources, defaults=True)
             self._scored[request] = scored
         return scored
 
@@ -252,12 +278,12 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         points, weights = self._points(used, allocatable), data.selection.weights
         if has_resource is not None:
             weights = weights * has_resource
-        if self._strategy.type == "RequestedToCapacityRatio":
+        if self.strategy.type == "RequestedToCapacityRatio":
             # Upstream leaves resources that score 0 out of this average.
             weights = weights * (points > 0)
         total: Ints = np.add.reduce(points * weights, axis=0)
         divisor = np.maximum(np.add.reduce(weights, axis=0), 1)
-        if self._strategy.type == "RequestedToCapacityRatio":
+        if self.strategy.type == "RequestedToCapacityRatio":
             # Round halves up, using integer arithmetic to stay exact.
             total, divisor = 2 * total + divisor, 2 * divisor
         average: Ints = total // divisor
@@ -265,13 +291,13 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
 
     def _points(self, used: Amounts, allocatable: Amounts) -> Ints:
         """Score each resource by itself: int64, 0..100."""
-        match self._strategy.type:
+        match self.strategy.type:
             case "LeastAllocated":
                 points: Amounts = np.maximum(allocatable - used, 0) * MAX_NODE_SCORE // allocatable
             case "MostAllocated":
                 points = np.minimum(used, allocatable) * MAX_NODE_SCORE // allocatable
             case "RequestedToCapacityRatio":
-                points = self._shape[(np.minimum(used, allocatable) * 100 // allocatable).astype(np.int64)]
+                points = self.shape[(np.minimum(used, allocatable) * 100 // allocatable).astype(np.int64)]
         return points.astype(np.int64, copy=False)
 
 

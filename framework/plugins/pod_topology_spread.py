@@ -39,6 +39,7 @@ from .base import MAX_NODE_SCORE, FilterPlugin, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
+    from ..loops.active import Loops
     from ..state.state import State
 
 MISMATCH: Final = "node(s) didn't match pod topology spread constraints"
@@ -49,6 +50,9 @@ _NO_KEY: Final = 1
 _SKEWED: Final = 2
 _INFINITE: Final = 2**31 - 1
 _HOSTNAME: Final = "kubernetes.io/hostname"
+
+_MAX_RULES_OF_LOOP: Final = 2
+_NO_MASK: Final[Bools] = np.zeros(0, dtype=np.bool_)
 
 _FEW_DOMAINS: Final = 32
 """Up to this many domains, plain numbers are faster than arrays."""
@@ -330,6 +334,31 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             self._soft_by_class[claimless_class] = _make_soft_rules(self.cluster, i)
         return self._soft_by_class[claimless_class]
 
+    def best_node_by_loop(
+        self, loops: "Loops", state: "State", i: int, passed: Bools, ranks: Ints, weight: int
+    ) -> int | None:
+        """Return the result of `best_node_with_spread`, or None if that does not cover pod i."""
+        soft = self._soft_rules(i)
+        if soft is None or len(soft.rules) > _MAX_RULES_OF_LOOP or weight <= 0:
+            return None
+        constraints = [
+            (rule.domains.ids, _matching(rule, state), rule.bins is None, rule.max_skew)
+            for rule in soft.rules
+        ]
+        n_nodes = len(passed)
+        return loops.best_node_with_spread(
+            passed,
+            ranks,
+            weight,
+            _NO_MASK if soft.has_keys is None else soft.has_keys,
+            np.empty(n_nodes, dtype=np.int64),
+            np.empty(n_nodes, dtype=np.int64),
+            np.empty(n_nodes + 1, dtype=np.bool_),
+            len(constraints) > 1,
+            *constraints[0],
+            *constraints[-1],
+        )
+
     def pre_score(self, state: "State", i: int, nodes: Ints) -> _Preference | None:
         """Count matching pods in the domains of the feasible nodes; skips a pod without soft constraints."""
         soft = self._soft_rules(i)
@@ -343,7 +372,9 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             # Upstream's weight: more domains mean smaller counts, and adding 2 keeps the logarithm positive.
             weight = math.log(n_domains + 2)
             has_key = None if rule.domains.covers_all_nodes else rule.domains.present[nodes]
-            counts.append(_SoftCount(has_key, _counted(rule, state, nodes), weight, rule.max_skew))
+            matching = _matching(rule, state)
+            matching = matching[nodes] if rule.bins is None else rule.domains.at(nodes, matching)
+            counts.append(_SoftCount(has_key, matching, weight, rule.max_skew))
         return _Preference(ignored, counts)
 
     def score(self, data: _Preference, state: "State", i: int, nodes: Ints) -> Ints:
@@ -407,13 +438,13 @@ def _make_soft_rules(cluster: "Cluster", i: int) -> _SoftRules | None:
     return _SoftRules(None if np.count_nonzero(has_keys) == len(has_keys) else has_keys, rules)
 
 
-def _counted(rule: _SoftRule, state: "State", nodes: Ints) -> Ints:
-    """Return the matching pods in the domain of each of `nodes`, 0 if it lacks the label."""
+def _matching(rule: _SoftRule, state: "State") -> Ints:
+    """Return the matching pods of each domain, or of each node if the rule has no bins."""
     if rule.matcher is None:
-        return np.zeros(len(nodes), dtype=np.int64)
+        return np.zeros(state.cluster.n_nodes if rule.bins is None else rule.bins.size, dtype=np.int64)
     if rule.bins is None:
-        return state.counts(rule.matcher, alive=True)[nodes]
-    return rule.domains.at(nodes, state.tally(rule.matcher, rule.bins, alive=True))
+        return state.counts(rule.matcher, alive=True)
+    return state.tally(rule.matcher, rule.bins, alive=True)
 
 
 def _count(rule: _Rule, state: "State") -> _Count:

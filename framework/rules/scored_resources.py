@@ -8,6 +8,7 @@ Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -69,7 +70,7 @@ def _selection(cluster: "Cluster", weighted: tuple[tuple[int, int], ...], defaul
     )
 
 
-@dataclass(slots=True, eq=False)
+@dataclass(eq=False)
 class ScoredResources:
     """The R resources that a scorer considers for a class of pods, and its `request` (int[R, 1])."""
 
@@ -101,6 +102,15 @@ class ScoredResources:
                 amounts.append(request[r])
         column: Amounts = np.array(amounts, dtype=cluster.dtype)[:, None]
         return cls(_selection(cluster, tuple(weighted), defaults), column)
+
+    @cached_property
+    def table(self) -> Ints:
+        """Each resource's index, the pod's request, the weight, and whether defaults apply; int64[R, 4]."""
+        selection = self.selection
+        table = np.zeros((len(selection.numbers), 4), dtype=np.int64)
+        table[:, 0], table[:, 1:2], table[:, 2:3] = selection.numbers, self.request, selection.weights
+        table[selection.defaulted, 3] = 1
+        return table
 
     def on(self, state: "State", nodes: Ints) -> tuple[Bools | None, Amounts, Amounts]:
         """Return the amounts of some nodes.

@@ -26,6 +26,7 @@ from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
+from ...solver.cycle_loops import prepare_cycles
 from ...solver.deadline import NEVER, Deadline, OutOfTime
 from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
 from ..disruption.moves.replay import changes_of, replay_changes
@@ -86,6 +87,7 @@ def execution_in_time(
     )
     if n_bindings <= _MAX_QUICK_BINDINGS:
         deadline = at_least_quick(deadline)
+    prepare_cycles(planned.cluster, n_bindings)
     forked = is_worth_forking(options, n_bindings)
     with collection_paused():
         return build_execution(answer, snapshot, planned, deadline, forked=forked)

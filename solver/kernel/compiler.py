@@ -7,6 +7,7 @@ process that compiles, and goes on without the kernels until they are ready.
 from __future__ import annotations
 
 import hashlib
+import inspect
 import os
 import subprocess
 import sys
@@ -14,11 +15,13 @@ import threading
 from collections.abc import Callable
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
+from itertools import takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
+from ...framework.loops.active import INTERPRETED, Loops, install
 from ...models.progress import BACKGROUND_WORK
 from ..work import is_metering
 from . import (
@@ -53,8 +56,11 @@ if TYPE_CHECKING:
 Kernel: TypeAlias = Callable[..., int]
 """The `run_task` of `search` or of `relaxation`."""
 
+Source: TypeAlias = "ModuleType | Callable[..., Any]"
+"""What is compiled and cached as a whole: the entry module of a kernel, or a loop of the scheduling cycle."""
+
 # The entry module of each kernel, and all modules that are compiled into it.
-_MODULES: Final = {
+_MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
     search: (
         items,
         counters,
@@ -71,6 +77,7 @@ _MODULES: Final = {
         search,
     ),
     relaxation: (master, node_rules, knapsack_items, knapsack_bounds, knapsack_search, knapsack, relaxation),
+    **{loop: (sys.modules[loop.__module__],) for loop in INTERPRETED},
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
@@ -105,6 +112,18 @@ def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = Fals
     return None
 
 
+@cache
+def install_cycle_loops() -> bool:
+    """Let the scheduling cycle use its compiled loops if they are in the cache; return whether they are.
+
+    A process tries this only once, so a child process that inherits the result never waits for the lock.
+    """
+    loops = list(takewhile(lambda loop: loop, (_load(loop, compiling=False) for loop in INTERPRETED)))
+    if is_complete := len(loops) == len(INTERPRETED):
+        install(Loops._make(loops))
+    return is_complete
+
+
 def load_kernel_for_tiny_task(module: ModuleType) -> Kernel:
     """Return a module's `run_task`, interpreted unless it is loaded: that is faster than importing Numba."""
     return _loaded.get(module.__name__) or np.errstate(all="ignore")(module.run_task)
@@ -125,17 +144,22 @@ def start_compiler() -> subprocess.Popen[bytes]:
     return subprocess.Popen(command, stdin=null, stdout=null, stderr=null)
 
 
-def source_digest(module: ModuleType) -> str:
-    """Return a hash of all sources but those of the other kernel. Numba notices changes to one file only."""
+def source_digest(module: Source) -> str:
+    """Return a hash of all sources but those of the other kernels. Numba notices changes to one file only."""
     others = {
-        each.__file__ for kernel, modules in _MODULES.items() if kernel is not module for each in modules
+        each.__file__ for modules in _MODULES.values() if modules != _MODULES[module] for each in modules
     }
-    sources = sorted(path for path in Path(__file__).parent.glob("*.py") if str(path) not in others)
+    folders = {Path(__file__).parent, _folder(module)}
+    sources = sorted(path for folder in folders for path in folder.glob("*.py") if str(path) not in others)
     return hashlib.sha256(b"".join(path.read_bytes() for path in sources)).hexdigest()[:16]
 
 
+def _folder(module: Source) -> Path:
+    return Path(inspect.getfile(module)).parent
+
+
 @cache
-def _dispatcher(module: ModuleType, locator: str = "") -> Any:
+def _dispatcher(module: Source, locator: str = "") -> Any:
     """Return Numba's dispatcher for a kernel, without compiling it. `locator` overrides its cache folder."""
     from numba import config, njit
 
@@ -144,10 +168,14 @@ def _dispatcher(module: ModuleType, locator: str = "") -> Any:
     settings = vars(config)
     if settings["DISABLE_JIT"]:
         raise ImportError("NUMBA_DISABLE_JIT is set")
-    numba_support.register(_MODULES[module])
-    entry = numba_support.run_search if module is search else numba_support.run_relaxation
+    entry: Any = module
+    if is_kernel := module in (search, relaxation):
+        numba_support.register(_MODULES[module])
+        entry = numba_support.run_search if module is search else numba_support.run_relaxation
+    else:
+        numba_support.register_helpers(*_MODULES[module])
     entry.__qualname__ = f"{entry.__name__}_{source_digest(module)}"  # names the cache files
-    dispatcher = njit(**_OPTIONS, nogil=True)(entry)
+    dispatcher = njit(**_OPTIONS, nogil=is_kernel)(entry)  # a loop ends within microseconds
     configured = settings["CACHE_LOCATOR_CLASSES"]
     settings["CACHE_LOCATOR_CLASSES"] = locator or configured
     try:
@@ -158,9 +186,9 @@ def _dispatcher(module: ModuleType, locator: str = "") -> Any:
     return dispatcher
 
 
-def _prebuilt(module: ModuleType) -> Any:
+def _prebuilt(module: Source) -> Any:
     """Return a kernel that was compiled into a read-only installation, which Numba passes over; or None."""
-    is_in_package = _dispatcher(module).stats.cache_path == str(Path(__file__).with_name("__pycache__"))
+    is_in_package = _dispatcher(module).stats.cache_path == str(_folder(module) / "__pycache__")
     if not is_in_package and not os.environ.get("NUMBA_CACHE_DIR"):
         with suppress(Exception):  # it is missing or damaged
             dispatcher = _dispatcher(module, "kubestow.solver.prebuilt_cache.PrebuiltCacheLocator")
@@ -180,7 +208,7 @@ class _NotCached(Exception):
     """A kernel is not in the cache, and compiling was not allowed."""
 
 
-def _load(module: ModuleType, *, compiling: bool) -> Kernel | None:
+def _load(module: Source, *, compiling: bool) -> Kernel | None:
     """Make a kernel ready, from the cache or if allowed by compiling. A damaged cache is deleted."""
     with _lock, suppress(ImportError, OSError, _NotCached):  # Numba refuses to import beside a newer NumPy
         if module.__name__ not in _loaded:
@@ -243,7 +271,7 @@ def _only_compiler() -> Iterator[None]:
 def compile_all() -> bool:
     """Fill the cache, and delete what earlier sources left in it; return whether all kernels are ready."""
     with _only_compiler():
-        ready = [_load(module, compiling=True) for module in (search, relaxation)]
+        ready = [_load(module, compiling=True) for module in _MODULES]
     if all(ready):
         for module in _MODULES:
             _delete_cache(

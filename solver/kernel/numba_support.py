@@ -23,9 +23,11 @@ from numba.extending import (
     lower_builtin,
     lower_getattr_generic,
     models,
+    register_jitable,
     register_model,
 )
 
+from ...framework.loops.types import SAMPLE_BY_TYPE
 from .assignment import fits, overload_change, passes_static_filters
 from .items import class_on, random_below
 from .master import column_cost, dual_value, row_of, variable_price
@@ -99,7 +101,10 @@ def run_relaxation(arrays: Any, task: int, items: Any, tier: int, patience: int,
 
 
 def entry_signature(entry: Any) -> tuple[Any, ...]:
-    """Return the argument types of `run_search` or `run_relaxation`."""
+    """Return the argument types of `run_search`, `run_relaxation` or a loop of the scheduling cycle."""
+    if entry not in (run_search, run_relaxation):
+        *arguments, _ = map(_type_of, entry.__annotations__.values())
+        return tuple(arguments)
     arrays = _type_of("SearchArrays" if entry is run_search else "MasterArrays").target
     return arrays, types.int64, _type_of("IntVector"), types.int64, types.int64, types.int64
 
@@ -147,7 +152,7 @@ def _type_of(annotation: str) -> Any:
         if annotation == arrays.__name__:
             fields = (EMPTY_VALUE_BY_TYPE[field.__forward_arg__] for field in arrays.__annotations__.values())
             return Reference(typeof(arrays(*fields)))
-    return typeof({**EMPTY_VALUE_BY_TYPE, "None": None}[annotation])
+    return typeof({**EMPTY_VALUE_BY_TYPE, **SAMPLE_BY_TYPE, "None": None}[annotation])
 
 
 @cache
@@ -158,6 +163,14 @@ def register(modules: Iterable[ModuleType]) -> None:
         for _, function in inspect.getmembers(module, inspect.isfunction):
             if function.__module__ == module.__name__:
                 _register(function, library)
+
+
+@cache
+def register_helpers(module: ModuleType) -> None:
+    """Let the loops of the scheduling cycle inline the private functions of their module."""
+    for name, function in inspect.getmembers(module, inspect.isfunction):
+        if name.startswith("_"):
+            register_jitable(_nrt=False, error_model="numpy", forceinline=True)(function)
 
 
 def _register(function: FunctionType, library: Any) -> None:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
 from ...models.progress import ProgressListener, ignore_progress
+from ..cycle_loops import prepare_cycles
 from .apply import new_allocations
 from .objective import ObjectiveVector, evaluate_outcome
 from .outcome import Outcome
@@ -21,6 +22,7 @@ def greedy_outcome(
     cluster: Cluster, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> tuple[Outcome, ObjectiveVector]:
     """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
+    prepare_cycles(cluster, len(cluster.pending))
     run = run_to_quiescence(cluster, listener)
     outcome = Outcome(
         moves=tuple(run.steps),

@@ -17,6 +17,7 @@ from support.docs.import_graph import graph
 from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
+from kubestow.framework.loops.active import INTERPRETED
 from kubestow.reports.terminal.progress import ProgressReport
 from kubestow.solver.api import solve
 from kubestow.solver.deadline import NEVER
@@ -87,6 +88,15 @@ def test_the_cache_key_changes_with_every_source_that_a_kernel_imports(kernel, m
         assert compiler.source_digest(kernel) != key, module
 
 
+@pytest.mark.parametrize("loop", INTERPRETED, ids=lambda loop: loop.__name__)
+@pytest.mark.parametrize("edited", ["its module", "types", "numba_support"])
+def test_the_cache_key_of_a_loop_changes_with_its_sources(loop, edited, monkeypatch):
+    read_bytes, key = Path.read_bytes, compiler.source_digest(loop)
+    stem = loop.__module__.rpartition(".")[2] if edited == "its module" else edited
+    monkeypatch.setattr(Path, "read_bytes", lambda path: read_bytes(path) + b"#" * (path.stem == stem))
+    assert compiler.source_digest(loop) != key
+
+
 @pytest.mark.slow
 def test_a_damaged_cache_does_not_load_until_it_is_recompiled(tmp_path):
     variables = {"NUMBA_CACHE_DIR": str(tmp_path)}
@@ -137,7 +147,7 @@ def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):
     fcntl, blocked = pytest.importorskip("fcntl"), []
 
     def load(module, *, compiling):
-        folder = os.open(compiler._dispatcher(module).stats.cache_path, os.O_RDONLY)  # noqa: SLF001
+        folder = os.open(compiler._dispatcher(search).stats.cache_path, os.O_RDONLY)  # noqa: SLF001
         with pytest.raises(BlockingIOError):
             fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
         os.close(folder)
@@ -145,7 +155,7 @@ def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):
 
     monkeypatch.setattr(compiler, "_load", load)
     compiler.compile_all()
-    assert blocked == [search, relaxation]
+    assert blocked == [search, relaxation, *INTERPRETED]
 
 
 @pytest.mark.usefixtures("_array_methods_only")
@@ -177,6 +187,8 @@ def test_the_progress_line_says_when_the_search_is_being_compiled(monkeypatch):
 def test_guard_ignores_a_compilation_in_another_thread():
     from numba.core.event import trigger_event
 
+    from kubestow.solver.kernel.numba_support import run_relaxation
+
     def start_compiling():
         with trigger_event("numba:compile", data={}):
             return "compiled"
@@ -187,5 +199,5 @@ def test_guard_ignores_a_compilation_in_another_thread():
         start_compiling()
 
     with pytest.raises(compiler._NotCached) as raised:  # noqa: SLF001
-        compiler._compile(Mock(compile=load), compiling=False)  # noqa: SLF001
+        compiler._compile(Mock(compile=load, py_func=run_relaxation), compiling=False)  # noqa: SLF001
     assert "result" not in [entry.name for entry in raised.traceback]  # it came from the loader's own thread

@@ -1,0 +1,21 @@
+"""Load the compiled loops of the scheduling cycle (`framework.loops`) for a round that gains from them."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Final
+
+from ..framework.loops.active import MIN_NODES
+
+if TYPE_CHECKING:
+    from ..framework.index.cluster import Cluster
+
+# With fewer cycles, importing Numba takes longer than the loops save.
+_MIN_CYCLES: Final = 3_000
+
+
+def prepare_cycles(cluster: Cluster, n_cycles: int) -> None:
+    """Prepare for about this many cycles. Call it before forking, so that children share the code."""
+    if n_cycles >= _MIN_CYCLES and cluster.n_nodes >= MIN_NODES:
+        from .kernel.compiler import install_cycle_loops
+
+        install_cycle_loops()
