@@ -19,11 +19,17 @@ _MIN_SHARE_DONE: Final = 0.02
 class GreedyPace:
     """A listener for greedy that regularly reports the earliest time at which it can end.
 
-    That is the end of its current pass, at the rate of that pass so far. Processes share the clock.
+    That is the end of its current pass, at the rate of that pass so far, once `min_share_done` of it is done.
+    Processes share the clock.
     """
 
-    def __init__(self, listener: ProgressListener, report: Callable[[float], None]) -> None:
-        self._listener, self._report = listener, report
+    def __init__(
+        self,
+        listener: ProgressListener,
+        report: Callable[[float], None],
+        min_share_done: float = _MIN_SHARE_DONE,
+    ) -> None:
+        self._listener, self._report, self._min_share_done = listener, report, min_share_done
         self._phase = ""
         self._phase_start = self._reported_at = peek_clock()
 
@@ -34,7 +40,7 @@ class GreedyPace:
         if phase != self._phase:
             self._phase, self._phase_start = phase, now
         if (
-            done > _MIN_SHARE_DONE * total
+            done > self._min_share_done * total
             and now - max(self._reported_at, self._phase_start) >= _INTERVAL_SECONDS
         ):
             self._reported_at = now

@@ -107,7 +107,7 @@ class DrainSpread:
             strict = strict & allowed
             if not c.can_relax:
                 relaxed = relaxed & allowed
-        if np.array_equal(strict, relaxed):
+        if strict is relaxed or not np.count_nonzero(strict ^ relaxed):
             return strict
         # Constraints fall back only if the pod fits on no node that satisfies all of them.
         bindable = framework_for(state.cluster, pod).bindable(state, pod, nominated=True)

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....models.results.rebalance import APPLYING_PREFERENCES
 from ....solver.backends.interrupts import run_to_the_end
+from ....solver.cycle_loops import prepare_cycles
 from ....solver.deadline import peek_clock
 from ....solver.greedy_pace import GreedyPace
 from ....solver.timetable import preference_seconds
@@ -54,6 +55,8 @@ _PREFERENCES_PER_INDEXING: Final = 1.5
 _OUTPUT_PER_INDEXING: Final = 1.5
 # Any output takes this multiple too.
 _FIXED_OUTPUT_PER_INDEXING: Final = 0.5
+# The first stages meet each class of pods for the first time, so their pace says little.
+_MIN_SHARE_DRAINED: Final = 0.3
 # From this many moves, the baseline gets a process.
 _MIN_FORKED_PODS: Final = 5_000
 
@@ -124,6 +127,7 @@ class DrainSearch:
         Ctrl-C ends the search, but is raised if the baseline is still running.
         """
         options, n_pods = self.solver.options, len(self.task.pods)
+        prepare_cycles(self.task.move_cluster.cluster, n_pods)
         forked = is_worth_forking(options, n_pods) and n_pods >= _MIN_FORKED_PODS
         self._watch("draining" if forked else "draining in name order")
         deadline = self.solver.deadline.reserving(0 if forked else self._order_seconds)
@@ -206,7 +210,8 @@ class DrainSearch:
             )
 
         start = peek_clock()
-        changes = NodeEmptier(self.task, self.solver, GreedyPace(self._watch, expect_end_at)).run()
+        pace = GreedyPace(self._watch, expect_end_at, _MIN_SHARE_DRAINED)
+        changes = NodeEmptier(self.task, self.solver, pace).run()
         self._greedy_seconds = peek_clock() - start
         return changes
 

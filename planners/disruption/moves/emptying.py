@@ -24,7 +24,7 @@ from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Cordon, Uncordon
 from ....solver.plans.apply import apply_moves
 from .obstacles import find_shortage
-from .placing import by_best_fit, by_scores, largest_first, preferring_nodes
+from .placing import by_best_fit, by_scores_preferring, largest_first, preferring_nodes
 from .retries import SpareRetries
 from .sequence import sequence
 
@@ -68,8 +68,8 @@ class NodeEmptier:
         self._needs_no_drain = move_cluster.nodes_except(task.nodes)
         self._retries = SpareRetries(move_cluster.rules)
         self._node_choosers = [
-            self._retries.restricting(preferring_nodes(choice, self._needs_no_drain))
-            for choice in (by_scores, by_best_fit)
+            self._retries.restricting(by_scores_preferring(self._needs_no_drain)),
+            self._retries.restricting(preferring_nodes(by_best_fit, self._needs_no_drain)),
         ]
 
     def run(self) -> Sequence[Change] | None:

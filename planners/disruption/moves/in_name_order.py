@@ -20,7 +20,7 @@ from ....framework.planning.moves.placement import place_replacements
 from ....framework.state.moves import Bind, Cordon, Uncordon
 from ....models.results.drain import DrainBaseline, RefusedEviction, StrandedPod
 from .blocked import stranded_causes
-from .placing import by_scores, preferring_nodes
+from .placing import by_scores_preferring
 from .staying import staying_pods
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ class InNameOrder:
         self._state = task.start()
         self._uncordoned = task.move_cluster.nodes_except(task.initially_cordoned)
         # All uncordoned nodes count as preferred, so only scores decide. The mask is later changed in place.
-        self._choose = preferring_nodes(by_scores, self._uncordoned)
+        self._choose = by_scores_preferring(self._uncordoned)
         # For each replacement that is not bound yet: the evicted pod, and the node that it left.
         self._in_transit: dict[int, tuple[int, int]] = {}
         self._rules = task.move_cluster.rules

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.cycle.cycle import find_node
+from ....framework.cycle.cycle import best_node, find_node
 from ....framework.cycle.runtime import framework_for
 from ....framework.planning.packing import choose_node, first_by_name
 
@@ -52,6 +52,23 @@ def preferring_nodes(choice: NodeChoice, preferred: Bools) -> Choose:
 
     def choose(state: State, new: int, allowed: Bools) -> int:
         return choose_node(state, new, preferring, allowed, groups=False, cached=True)
+
+    return choose
+
+
+def by_scores_preferring(preferred: Bools) -> Choose:
+    """Return `preferring_nodes` for kube-scheduler's scores. It filters each pod once, where it can."""
+    without_view = preferring_nodes(by_scores, preferred)
+
+    def choose(state: State, new: int, allowed: Bools) -> int:
+        framework = framework_for(state.cluster, new)
+        if framework.binding_error(state, new) or (view := framework.class_view(state, new)) is None:
+            return without_view(state, new, allowed)
+        passed = framework.feasible_mask(view, state, new, allowed)
+        if np.count_nonzero(passed_preferred := passed & preferred):
+            passed = passed_preferred
+        node = best_node(framework, view, state, new, passed)
+        return node if isinstance(node, int) else -1
 
     return choose
 

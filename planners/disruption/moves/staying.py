@@ -10,7 +10,7 @@ from ....models.lifecycle.owners import owner_key
 from ....models.results.drain import UnmovedPod
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....framework.index.cluster import Cluster
     from ....models.moves import MoveOptions
@@ -39,9 +39,13 @@ REMEDIES: Final[Mapping[UnmovableReason, str]] = {
 
 def remedy_for(cluster: Cluster, i: int, reason: UnmovableReason, options: MoveOptions) -> str:
     """Return the options or changes that lift `reason` and all other reasons against moving pod i."""
+    return _remedy(cluster, i, [reason, *reasons_against(cluster, i, options)])
+
+
+def _remedy(cluster: Cluster, i: int, reasons: Sequence[UnmovableReason]) -> str:
     info = cluster.pods[i]
-    # A deleted pod needs no other remedy.
-    reasons = [reason] if reason == "no-controller" else [reason, *reasons_against(cluster, i, options)]
+    if reasons[0] == "no-controller":  # a deleted pod needs no other remedy
+        reasons = reasons[:1]
     return " and ".join(dict.fromkeys(REMEDIES[each] for each in reasons)).format(
         owner=" ".join(owner_key(info.pod)).strip(),
         budgets=", ".join(budget.key for budget in budgets_covering(cluster, i)),
@@ -60,7 +64,7 @@ def staying_pods(task: DrainTask) -> Iterator[UnmovedPod]:
         reasons, remedy, owner = [reason], "", " ".join(owner_key(info.pod)).strip()
         if reason not in DELETED_WITH_NODE:
             reasons = list(dict.fromkeys((reason, *reasons_against(cluster, i, task.options.moves))))
-            remedy = remedy_for(cluster, i, reason, task.options.moves)
+            remedy = _remedy(cluster, i, reasons)
         yield UnmovedPod(
             pod=info.key,
             node=task.name(info.initial_node),
