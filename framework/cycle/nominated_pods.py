@@ -36,14 +36,17 @@ class RelevantPods:
     ----------
     pods : int64[M]
         Each pod once.
+    selection : int64[M] or bool[P]
+        The same, as a mask if the filter gave one. It does so for many pods.
     """
 
-    __slots__ = ("_lower", "_priorities", "concerned", "pods")
+    __slots__ = ("_lower", "_priorities", "concerned", "pods", "selection")
 
     def __init__(self, concerned: Ints | Bools, priorities: Ints) -> None:
         self.concerned = concerned  # holding it keeps its id valid as a cache key
         is_mask = concerned.dtype == np.bool_
         self.pods = concerned.nonzero()[0] if is_mask else distinct(concerned.astype(np.int64, copy=False))
+        self.selection = concerned if is_mask else self.pods
         self._priorities = priorities
         self._lower: tuple[int | None, Ints] = None, NO_PODS
 

@@ -44,7 +44,7 @@ def verdicts_without_victims(
         return verdicts, NO_PODS
     nominees, targets = NO_PODS, NO_PODS
     if run.with_nominees:
-        nominees, targets = state.nominations.competitors_among(i, relevant.pods)
+        nominees, targets = state.nominations.competitors_among(i, relevant.selection)
         is_affected = np.isin(targets, state.node_of[leaving], kind="table")
         nominees, targets = nominees[is_affected], targets[is_affected]
     return verdicts_after(plugin, data, state, i, verdicts, (nominees, targets), leaving), leaving

@@ -234,7 +234,7 @@ class Framework:
         """Return pod i's competitors that matter to a filter, and their nodes; None if there are none."""
         if plugin.scope is Scope.NODE or (relevant := self.relevant_pods(plugin, data, i)) is None:
             return None
-        pods, nodes = state.nominations.competitors_among(i, relevant.pods)
+        pods, nodes = state.nominations.competitors_among(i, relevant.selection)
         return (pods, nodes) if pods.size else None
 
     def filter_node(self, state: "State", i: int, n: int, skip: frozenset[str] = frozenset()) -> Status:

@@ -88,7 +88,7 @@ class NodePorts(LocalFilter):
 
     def concerned(self, data: _PortConflicts) -> Ints:
         """Return which pods hold one of the ports."""
-        return self.cluster.matched_pods(data.matcher)
+        return _holders(self.cluster, data.matcher)
 
     def filter_after_changes(
         self, data: _PortConflicts, nodes: Ints, pods: Ints, at: Ints, by: Ints
@@ -134,3 +134,9 @@ def _pods_by_port(cluster: "Cluster") -> dict[int, list[int]]:
         for used in cluster.pods[j].ports:
             holders.setdefault(used.port, []).append(j)
     return holders
+
+
+@cached(Dependency.PODS, key=lambda _cluster, matcher: matcher.number)
+def _holders(cluster: "Cluster", matcher: Matcher) -> Ints:
+    """Return the pods of a matcher; shared, because many classes want the same ports."""
+    return cluster.matched_pods(matcher)

@@ -27,6 +27,7 @@ Source: kube-scheduler plugins/nodevolumelimits/csi.go.
 from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
+from functools import reduce
 from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
@@ -178,8 +179,7 @@ class NodeVolumeLimits(FilterPlugin):
         """
         cluster = self.cluster
         n_exclusive_by_driver, has_irregular = attachments_of(cluster).volume_kinds
-        nominations = state.nominations
-        nominees, nominee_nodes = nominations.competitors_among(i, nominations.among(with_volumes(cluster)))
+        nominees, nominee_nodes = state.nominations.competitors_among(i, with_volumes(cluster))
 
         def arriving(amounts: "Ints") -> "Ints":
             """Sum an amount per pod over each node's nominated pods."""
@@ -218,8 +218,8 @@ class NodeVolumeLimits(FilterPlugin):
         new = Counter(volume.driver for volume in data.volumes.shared)
         for driver, _, count in data.volumes.exclusive:
             new[driver] += count
-        headroom: Ints = np.min(
-            [limits[driver] - counts[driver] - count for driver, count in new.items()], axis=0
+        headroom: Ints = reduce(
+            np.minimum, [limits[driver] - counts[driver] - n for driver, n in new.items()]
         )
         headroom[self._lacks_driver(data.volumes)] = -1
         return headroom

@@ -74,6 +74,7 @@ class Nominations:
     __slots__ = (
         "_n_nodes",
         "_node_array",
+        "_nominees",
         "_pods",
         "_pods_on",
         "_priorities",
@@ -91,6 +92,7 @@ class Nominations:
         self.node_of: dict[int, int] = {}
         self._pods_on: dict[int, tuple[int, ...]] = {}
         self._node_array: NDArray[np.int32] = np.full(len(cluster.pods), -1, dtype=np.int32)
+        self._nominees: Ints | None = None  # the keys of `node_of`, once they have been needed
         self._priorities = pod_priorities(cluster)
         self._usage_by_min_priority: dict[int, NominatedUsage] = {}
         self.in_flight: frozenset[int] = frozenset()
@@ -107,6 +109,8 @@ class Nominations:
         self.withdraw(i)
         self.node_of[i] = n
         self._node_array[i] = n
+        if self._nominees is not None:
+            self._nominees = np.concatenate((self._nominees, (i,)))
         self._pods_on[n] = (*self._pods_on.get(n, ()), i)
         self._change(i, n, 1)
 
@@ -116,6 +120,7 @@ class Nominations:
         if n is None:
             return False
         self._node_array[i] = -1
+        self._nominees = None
         remaining = tuple(j for j in self._pods_on[n] if j != i)
         if remaining:
             self._pods_on[n] = remaining
@@ -146,13 +151,15 @@ class Nominations:
         """Return the pods of `competitors_on` for every node that has any, in input order."""
         return {n: pods for n in sorted(self._pods_on) if (pods := self.competitors_on(i, n).pods)}
 
-    def among(self, mask: Bools) -> Ints:
-        """Return the nominated pods that are in a mask (bool[P])."""
-        return np.flatnonzero(mask & (self._node_array >= 0))
-
-    def competitors_among(self, i: int, pods: Ints) -> tuple[Ints, Ints]:
-        """Return those of `pods` that are pod i's competitors, and their nodes; int64[K] both."""
-        competitors = pods[self._node_array[pods] >= 0]
+    def competitors_among(self, i: int, pods: Ints | Bools) -> tuple[Ints, Ints]:
+        """Return those of some pods, or of a mask, that are pod i's competitors, and their nodes."""
+        competitors: Ints
+        if pods.dtype == np.bool_:
+            if self._nominees is None:
+                self._nominees = np.fromiter(self.node_of, np.int64, len(self.node_of))
+            competitors = self._nominees[pods[self._nominees]]
+        else:
+            competitors = pods[self._node_array[pods] >= 0]
         if not competitors.size:
             return competitors, competitors
         competitors = competitors[
@@ -207,6 +214,7 @@ class Nominations:
         other.node_of = dict(self.node_of)
         other._pods_on = dict(self._pods_on)
         other._node_array = self._node_array.copy()
+        other._nominees = self._nominees  # it is replaced, never changed
         other._usage_by_min_priority = {}  # most copies never need it
         other.in_flight = self.in_flight
         other.dirty_nodes = DirtyNodes()

@@ -170,9 +170,10 @@ def check_competitor_queries(state, i, rng):
         assert (cached.usage[:, n] == cluster_index.usage[expected.pods].sum(axis=0)).all()
 
     sample = np.array([j for j in range(len(cluster_index.pods)) if rng.random() < 0.3], dtype=np.int64)
-    competitors, their_nodes = state.nominations.competitors_among(i, sample)
     expected_pairs = {(j, n) for n, pods in by_node.items() for j in pods if j in sample}
-    assert set(zip(competitors.tolist(), their_nodes.tolist(), strict=True)) == expected_pairs
+    for selection in (sample, np.isin(np.arange(len(cluster_index.pods)), sample)):
+        competitors, their_nodes = state.nominations.competitors_among(i, selection)
+        assert set(zip(competitors.tolist(), their_nodes.tolist(), strict=True)) == expected_pairs
 
 
 @pytest.mark.parametrize("seed", range(10))
