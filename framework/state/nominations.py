@@ -13,7 +13,7 @@ backend/queue/scheduling_queue.go (nominatedPodToInfo) for pods in flight.
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, cast
 
 import numpy as np
 
@@ -159,7 +159,7 @@ class Nominations:
                 self._nominees = np.fromiter(self.node_of, np.int64, len(self.node_of))
             competitors = self._nominees[pods[self._nominees]]
         else:
-            competitors = pods[self._node_array[pods] >= 0]
+            competitors = cast("Ints", pods[self._node_array[pods] >= 0])
         if not competitors.size:
             return competitors, competitors
         competitors = competitors[
