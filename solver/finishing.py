@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from .deadline import OutOfTime, uninterrupted
+from .deadline import Deadline, OutOfTime, uninterrupted
 from .failures import containing_errors
 from .polish.candidate import EditablePlan
+from .polish.filling import fill_free_capacity
 from .polish.relocation import relocate
 from .polish.reprieve import drop_needless_waits, reprieve
 
@@ -18,11 +19,14 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from .search.result import RoundResult
 
+# The most time for binding further pods, however late the run is.
+_FILLING_SECONDS: Final = 0.5
+
 
 def polished(
     cluster: Cluster, result: RoundResult, baseline: Mapping[int, int], prefer: str, seconds: float
 ) -> RoundResult:
-    """Undo needless evictions, then minimise the cost of preferences for some `seconds`, if any.
+    """Undo needless evictions, minimise the cost of preferences for some `seconds`, and fill free capacity.
 
     `baseline` is the node that greedy gave each pod. The caller may enforce a deadline on the reprieves; an
     aborted pass keeps the edits that it has verified.
@@ -39,6 +43,9 @@ def polished(
                 relocate(plan, baseline, seconds, result.problem)
             if not proven and plan.outcome is not before:
                 reprieve(plan)
+    if not proven and result.problem is not None and not result.interrupted:
+        with containing_errors(), uninterrupted():
+            fill_free_capacity(plan, result.problem, Deadline.after(_FILLING_SECONDS))
     with containing_errors(), suppress(OutOfTime):
         drop_needless_waits(plan)
     return replace(result, best=plan.outcome, valuation=plan.value)

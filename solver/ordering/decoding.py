@@ -79,11 +79,20 @@ def apply_and_fill(
     state = problem.state.copy()
     apply_moves(cluster, state, moves, chosen_devices)
     already_bound = bound_nodes(moves)
-    extra: list[Move] = []
+    pods = (i for i in (cluster.pending if order is None else order) if i not in already_bound)
+    extra = bind_fitting_pods(state, pods, choose, deadline)
+    allocations = new_allocations(problem.state, state)
+    return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
+
+
+def bind_fitting_pods(
+    state: State, pods: Iterable[int], choose: Callable[[State, int, Ints], int], deadline: Deadline | None
+) -> list[Move]:
+    """Bind those of some pending pods that fit in a state, in turn; return the steps."""
+    cluster = state.cluster
+    bindings: list[Move] = []
     unschedulable: set[Hashable] = set()
-    for i in cluster.pending if order is None else order:
-        if i in already_bound:
-            continue
+    for i in pods:
         kind = equivalence_key(cluster, state, i)
         if kind in unschedulable:
             continue
@@ -93,11 +102,10 @@ def apply_and_fill(
             unschedulable.add(kind)
             continue
         move = Bind(i, node)
-        # Without `chosen_devices`, the allocator picks: those meant for this pod may have gone to others.
+        # The allocator picks the devices, because any that were meant for this pod may have gone to others.
         apply_moves(cluster, state, [move])
-        extra.append(move)
-    allocations = new_allocations(problem.state, state)
-    return Completed(derive_nominations(cluster, problem.state, [*moves, *extra], allocations), state)
+        bindings.append(move)
+    return bindings
 
 
 def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str, Allocation]) -> list[Move]:

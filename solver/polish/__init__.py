@@ -1,1 +1,1 @@
-"""Final passes over the best plan: undo needless evictions, then improve the placed pods' scores."""
+"""Final passes over the best plan: undo needless evictions, improve scores, and fill free capacity."""

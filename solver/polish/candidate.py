@@ -46,12 +46,14 @@ class EditablePlan:
         attempted = apply_with_retries(self.cluster, moves, chosen)
         self.rejected = [move.pod for move in attempted.rejected]
         outcome = attempted.outcome()
-        if outcome is None:
-            return False
-        value = evaluate_outcome(self.cluster, outcome, self.prefer, end=attempted.end)
+        return outcome is not None and self.adopt_unless_worse(outcome, attempted.end)
+
+    def adopt_unless_worse(self, outcome: Outcome, end: State) -> bool:
+        """Replace the plan by an admissible one with its final state; return whether that was accepted."""
+        value = evaluate_outcome(self.cluster, outcome, self.prefer, end=end)
         if not value.within_limits or value.costs > self.value.costs:
             return False
-        self.outcome, self.value, self.end = outcome, value, attempted.end
+        self.outcome, self.value, self.end = outcome, value, end
         return True
 
 

@@ -105,6 +105,7 @@ def test_a_fatal_error_of_a_method_ends_the_threads(threads, monkeypatch):
 
 
 def test_plan_is_finished_while_greedy_runs_and_replaced_if_greedy_is_better(monkeypatch):
+    monkeypatch.setattr("kubestow.solver.finishing._FILLING_SECONDS", -1)  # so that the plan stays empty
     only_methods(monkeypatch)
     monkeypatch.setattr(BackgroundTask, "is_busy", True)
     replayed, replay = [], round_run.replay
@@ -153,6 +154,7 @@ def test_plan_is_not_built_if_a_better_greedy_ends_while_it_is_polished(monkeypa
 
 
 def test_plan_is_explained_before_the_wait_for_greedy(monkeypatch):
+    monkeypatch.setattr("kubestow.solver.finishing._FILLING_SECONDS", -1)  # so that the plan stays empty
     only_methods(monkeypatch)
     monkeypatch.setattr(BackgroundTask, "is_busy", True)
 

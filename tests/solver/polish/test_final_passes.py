@@ -5,14 +5,20 @@ import math
 import pytest
 from support.assertions.plans import solve_and_replay
 from support.builders.core import cluster, node, pod
+from support.generators.families import TINY, cluster_or_skip
 
+from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.planning.measures.soft_constraints import unmet_soft_constraints
 from kubestow.framework.state.moves import Bind, Leave, Mark
+from kubestow.solver.deadline import NEVER
 from kubestow.solver.ordering.deferring import apply_with_retries
 from kubestow.solver.plans.objective import end_state, evaluate_outcome
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.plans.replay import inadmissible, replay_moves
 from kubestow.solver.polish import reprieve
 from kubestow.solver.polish.candidate import EditablePlan, apply_by_bisection
+from kubestow.solver.polish.filling import fill_free_capacity
 from kubestow.solver.polish.relocation import relocate
 
 WEB = pod("web").label(app="web").req(cpu="1")
@@ -95,3 +101,24 @@ def test_pods_keep_greedys_node_if_that_costs_nothing():
 
 def test_bisection_isolates_the_edits_that_fail():
     assert apply_by_bisection(range(9), lambda edits: {2, 7}.isdisjoint(edits)) == [2, 7]
+
+
+def filled_from_nothing(index):
+    plan = EditablePlan(index, Outcome(), evaluate_outcome(index, Outcome()), "none")
+    fill_free_capacity(plan, build_problem(index), NEVER)
+    return plan
+
+
+def test_free_capacity_is_filled_by_priority_and_scores():
+    pods = pod("low").req(cpu="2"), WEB.req(cpu="2").priority(5).times(2), pod("small").req(cpu="1")
+    index = build_cluster(cluster(node("a", cpu="2"), node("b", cpu="3"), *pods))
+    placed = filled_from_nothing(index).outcome.placed
+    assert {index.pods[i].pod.name: n for i, n in placed.items()} == {"web-0": 1, "web-1": 0, "small": 1}
+
+
+@pytest.mark.parametrize("seed", range(10))
+@pytest.mark.parametrize("generate", TINY, ids=lambda generate: generate.__name__)
+def test_filled_plan_is_valid_and_admissible(generate, seed):
+    plan = filled_from_nothing(cluster_or_skip(generate(seed)))
+    assert not replay_moves(plan.cluster, plan.outcome.moves, plan.outcome.allocations).error
+    assert not list(inadmissible(plan.cluster, plan.outcome.moves))
