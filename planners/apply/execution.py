@@ -28,11 +28,11 @@ from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
 from ...solver.cycle_loops import prepare_cycles
 from ...solver.deadline import NEVER, Deadline, OutOfTime
-from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_purchases
+from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_later_uncordons, with_purchases
 from ..disruption.moves.replay import changes_of, replay_changes
 from ..node_conditions import hazards_without_steering
 from ..spare_core import is_worth_forking, prefetching
-from ..timetable import at_least_quick
+from ..timetable import at_least_quick, is_quick
 from .dependencies import blocked_bindings, related_workloads
 from .free_moves import tolerates_cordons, unsteered_workloads
 from .move_reading import moves_of
@@ -56,6 +56,8 @@ MoveAnswer = TypeVar("MoveAnswer", Drain, Rebalance, Consolidation)
 _NOT_SIMULATED: Final = "may miss the plan, as the time limit ended its simulation"
 # The share of the time for output that is left to the caller, which adds conditions, prints and exits.
 _PRINTING_SHARE: Final = 0.9
+# Indexing the pods again takes this share of the planner's time for indexing.
+_REINDEXING_SHARE: Final = 0.6
 # A plan with at most this many bindings is simulated even if the time limit has passed.
 _MAX_QUICK_BINDINGS: Final = 1_000
 
@@ -89,8 +91,10 @@ def execution_in_time(
         deadline = at_least_quick(deadline)
     prepare_cycles(planned.cluster, n_bindings)
     forked = is_worth_forking(options, n_bindings)
+    indexing_seconds = _REINDEXING_SHARE * timetable.indexing_seconds
+    may_index = is_quick(indexing_seconds) or indexing_seconds <= deadline.remaining
     with collection_paused():
-        return build_execution(answer, snapshot, planned, deadline, forked=forked)
+        return build_execution(answer, snapshot, planned, deadline, forked=forked, may_index=may_index)
 
 
 def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
@@ -102,9 +106,9 @@ def _refusal_of(answer: Drain | Rebalance | Consolidation) -> str | None:
     return None
 
 
-def _is_as_scheduled(planned: MoveCluster, snapshot: Snapshot) -> bool:
-    """Whether a planner's index has the running pods and the replacements that kube-scheduler would see."""
-    if planned.has_safe_targets or planned.recreated is None:
+def _has_same_pods(planned: MoveCluster, snapshot: Snapshot) -> bool:
+    """Whether a planner's index has the pods that kube-scheduler would see, apart from safe targets."""
+    if planned.recreated is None:
         return False
     indexed = planned.recreated.snapshot
     pods = set(map(id, indexed.pods))
@@ -126,20 +130,29 @@ def build_execution(
     deadline: Deadline = NEVER,
     *,
     forked: bool = False,
+    may_index: bool = True,
 ) -> Execution | None:
-    """Collect what a script needs to apply an answer; return None if the answer changes nothing."""
+    """Collect what a script needs to apply an answer; return None if the answer changes nothing.
+
+    Replacements with safe targets must be indexed again to tell what kube-scheduler would do with them.
+    Without `may_index`, all pods are steered instead.
+    """
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     emptied = emptied_nodes(answer)
     if not steps and not emptied:
         return None
     existing = {node.name for node in snapshot.nodes}
-    if planned is not None and _is_as_scheduled(planned, snapshot):
+    if (
+        planned is not None
+        and not (planned.has_safe_targets and may_index)
+        and _has_same_pods(planned, with_later_uncordons(snapshot, steps))
+    ):
         move_cluster = planned
     else:
         if isinstance(answer, Consolidation):
             snapshot = with_purchases(snapshot, answer)
         move_cluster = move_cluster_for_steps(snapshot, steps, drain=isinstance(answer, Drain), like=planned)
-    cluster = move_cluster.cluster
+    cluster, can_simulate = move_cluster.cluster, not move_cluster.has_safe_targets
     # `emptied` nodes stay cordoned in the end. Those of a rolling drain are `maintained` instead.
     maintained = {step.uncordon for step in steps if step.uncordon}
     drained = {*emptied, *maintained}
@@ -151,11 +164,12 @@ def build_execution(
 
     def simulate() -> str:
         """Simulate kube-scheduler once, without steering; return how it misses the plan, if it does."""
-        with suppress(OutOfTime), deadline.enforced():
-            return describe_deviation(move_cluster, changes, cordoned_from_start, exact=exact)
+        if can_simulate:
+            with suppress(OutOfTime), deadline.enforced():
+                return describe_deviation(move_cluster, changes, cordoned_from_start, exact=exact)
         return _NOT_SIMULATED
 
-    with prefetching(simulate, forked=forked) as simulation:
+    with prefetching(simulate, forked=forked and can_simulate) as simulation:
         pods, has_ungated_competitors = _involved_pods(move_cluster, steps, snapshot)
         by_name = pods_by_step_name(pods)
         new_nodes = set(cluster.node_names) - existing
@@ -163,13 +177,16 @@ def build_execution(
         workload_by_pod = {cluster.pod_index[s.bind]: workload_of(by_name[s.bind]) for s in steps if s.bind}
         # The workloads that provably need no steering, however kube-scheduler chooses. Each maps to some
         # nodes, one of which always has room for it.
-        unsteered = unsteered_workloads(move_cluster, changes, emptied, workload_by_pod)
-        hazards = hazards_without_steering(move_cluster, {*emptied, *cordoned_from_start})
+        unsteered = (
+            unsteered_workloads(move_cluster, changes, emptied, workload_by_pod) if can_simulate else {}
+        )
+        closed = {*emptied, *cordoned_from_start}
+        hazards = hazards_without_steering(move_cluster, closed) if can_simulate else {}
         related = related_workloads(cluster, workload_by_pod)
         blocked = tuple(blocked_bindings(move_cluster, changes))
         cordons_suffice = False
         with suppress(OutOfTime), deadline.enforced():
-            cordons_suffice = _cordons_suffice(move_cluster, steps, pods, already_cordoned)
+            cordons_suffice = can_simulate and _cordons_suffice(move_cluster, steps, pods, already_cordoned)
         mismatch = simulation.result()
     for bind in (change for change in changes if isinstance(change, Bind) and change.pod in hazards):
         unsteered.pop(workload_by_pod[bind.pod], None)

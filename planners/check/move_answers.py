@@ -55,6 +55,16 @@ def with_purchases(snapshot: Snapshot, answer: Consolidation) -> Snapshot:
     return with_new_nodes(snapshot, answer.changes)
 
 
+def with_later_uncordons(snapshot: Snapshot, steps: Sequence[MoveStep]) -> Snapshot:
+    """Return a snapshot in which the nodes that some steps uncordon are schedulable."""
+    uncordoned = {step.uncordon for step in steps}
+    cordoned = [node.name for node in snapshot.nodes if node.name in uncordoned and node.spec.unschedulable]
+    if not cordoned:
+        return snapshot
+    changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in cordoned))
+    return replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
+
+
 def move_cluster_for_steps(
     snapshot: Snapshot, steps: Sequence[MoveStep], *, drain: bool = False, like: MoveCluster | None = None
 ) -> MoveCluster:
@@ -64,13 +74,7 @@ def move_cluster_for_steps(
     uncordon are indexed as uncordoned, because the replay tracks cordons itself. `like` is the planner's
     index, which saves time.
     """
-    evicted, uncordoned_later = {step.leave for step in steps}, {step.uncordon for step in steps}
-    cordoned = [
-        node.name for node in snapshot.nodes if node.name in uncordoned_later and node.spec.unschedulable
-    ]
-    if cordoned:
-        changes = ChangeSet(name="uncordon", changes=tuple(CordonNode(name, on=False) for name in cordoned))
-        snapshot = replace(snapshot, nodes=apply_changes(snapshot, changes).snapshot.nodes)
+    evicted, snapshot = {step.leave for step in steps}, with_later_uncordons(snapshot, steps)
     # The answer does not record its options, so let any pod move that the steps evict.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     # This limit forbids preemption. The evictions in the steps are moves, which do not count toward it.
@@ -82,7 +86,7 @@ def move_cluster_for_steps(
         options,
         among=lambda pod, _node: pod in evicted,
         drain=drain,
-        rolling=any(uncordoned_later),
+        rolling=any(step.uncordon for step in steps),
         safe_targets=False,
         like=like,
     )

@@ -44,6 +44,7 @@ from kubestow.reports.changes.consolidation import consolidation_report
 from kubestow.reports.changes.drain import drain_report
 from kubestow.solver import baseline_run
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
+from kubestow.solver.plans.replay import ReplayFailure
 
 FREE_NODES = MoveRequest(goal="free-nodes")
 ZONE = "topology.kubernetes.io/zone"
@@ -359,6 +360,40 @@ def test_drain_with_a_forked_baseline_equals_the_inline_one(monkeypatch):
     assert (forked.in_name_order, forked.steps) == (inline.in_name_order, inline.steps)
 
 
+@pytest.mark.parametrize("forked", [False, pytest.param(True, marks=needs_fork)])
+def test_drain_never_returns_an_order_that_fails_its_replay(forked, monkeypatch):
+    monkeypatch.setattr(spare_core, "_MIN_PODS", 0)
+    monkeypatch.setattr(drain_search, "_MIN_FORKED_PODS", 0 if forked else 1_000)
+    monkeypatch.setattr(
+        drain_search, "with_preferred_targets", lambda task, changes, seconds: changes[:-1]
+    )  # the last node stays cordoned
+    with pytest.raises(ReplayFailure, match="is not emptied"):
+        drain(half_empty(), ["n0", "n1"], DrainOptions(rolling=1), replace(OPTIONS, workers=2))
+
+
+def test_execution_of_a_rolling_drain_reuses_its_index_despite_a_cordoned_node(monkeypatch):
+    snapshot = cluster(node("a").cordoned(), node("b"), node("c"), pod("web").owned().on("a"))
+    arguments = snapshot, ["a", "b"], DrainOptions(rolling=1), OPTIONS
+    expected = with_execution(drain(*arguments), snapshot).execution
+    monkeypatch.delattr(execution, "move_cluster_for_steps")
+    assert execution.with_refusal(drain(*arguments, execution_of=execution_in_time)).execution == expected
+
+
+@pytest.mark.parametrize("indexing_seconds, reason", [(5, "where it may not run"), (100, "time limit ended")])
+def test_pods_with_safe_targets_are_steered_if_there_is_no_time_for_another_index(indexing_seconds, reason):
+    def late_execution(answer, snapshot, planned, options, timetable):
+        assert planned.has_safe_targets
+        timetable.end, timetable.indexing_seconds = Deadline.after(30), indexing_seconds
+        return execution_in_time(answer, snapshot, planned, options, timetable)
+
+    faulty = node("faulty")
+    faulty.doc["status"]["conditions"] = [{"type": "DiskPressure", "status": "True"}]
+    snapshot = cluster(node("a"), node("b"), faulty, pod("web").owned().on("a"))
+    details = drain(snapshot, ["a"], DrainOptions(rolling=1), OPTIONS, execution_of=late_execution).execution
+    assert reason in details.reason
+    assert (details.needs_steering, details.unsteered) == (True, {})
+
+
 def test_execution_does_not_compare_all_pairs_of_workloads(monkeypatch):
     def selector_tests(n_workloads):
         pods = [
@@ -429,13 +464,11 @@ def test_consolidation_computes_the_first_bounds_again_if_their_process_is_lost(
     assert (price.value, price.bound, answer.notes) == (2, 2, ())
 
 
-@pytest.mark.parametrize("needs_another_index, end", [(False, 54), (True, 45)])
-def test_estimate_may_use_the_time_that_the_output_of_moves_would_need(needs_another_index, end):
-    round_ = SimpleNamespace(move_cluster=SimpleNamespace(has_safe_targets=needs_another_index))
+def test_estimate_may_use_the_time_that_the_output_of_moves_would_need():
     with use_clock(lambda: 0.0), PlannerTimetable(60) as timetable:
         timetable.indexing_seconds = 15
         timetable.expect(first_plan_seconds=1, output_seconds=20)
-        assert final_passes.end_of_plan_without_moves(round_, timetable) == Deadline(end)
+        assert final_passes.end_of_plan_without_moves(timetable) == Deadline(54)
         assert timetable.before_output == Deadline(40)
 
 

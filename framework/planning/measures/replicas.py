@@ -20,9 +20,13 @@ from .soft_constraints import unmet_soft_constraints
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
+    from numpy.typing import NDArray
+
     from ...definitions.arrays import Bools, Ints
     from ...index.cluster import Cluster
     from ...state.state import State
+
+    NodeOfPod = NDArray[np.int32]
 
 
 class Workloads(NamedTuple):
@@ -66,10 +70,17 @@ def exposure_of(cluster: Cluster, end: State, placed: Iterable[int], before: Sta
     Zones count only if the cluster has several. With a state `before`, the workloads that were as exposed in
     it are omitted.
     """
+    return exposure_on(cluster, end.node_of, placed, None if before is None else before.node_of)
+
+
+def exposure_on(
+    cluster: Cluster, node_of: NodeOfPod, placed: Iterable[int], before: NodeOfPod | None
+) -> Exposure:
+    """Return `exposure_of`, given the node of each pod in place of the states."""
     names, workload_of, _ = workloads(cluster)
     changed = np.unique(workload_of[np.fromiter(placed, np.int64)])
     changed = changed[changed >= 0]
-    counts, node, zone = _only_domains(cluster, end)
+    counts, node, zone = _only_domains(cluster, node_of)
     is_exposed: Bools = (counts > 1) & ((node >= 0) | (zone >= 0))
     if before is not None:
         old_counts, old_node, old_zone = _only_domains(cluster, before)
@@ -108,11 +119,11 @@ def doubled_replicas(cluster: Cluster, state: State) -> int:
     return len(replicas) - len(np.unique(workload_of[replicas] * cluster.n_nodes + state.node_of[replicas]))
 
 
-def _only_domains(cluster: Cluster, state: State) -> tuple[Ints, Ints, Ints]:
+def _only_domains(cluster: Cluster, node_of: NodeOfPod) -> tuple[Ints, Ints, Ints]:
     """Return each workload's replicas, and the node and the zone that have all of them, or -1."""
     names, workload_of, _ = workloads(cluster)
-    replicas = np.flatnonzero((workload_of >= 0) & (state.node_of >= 0))
-    owner, nodes = workload_of[replicas], state.node_of[replicas].astype(np.int64)
+    replicas = np.flatnonzero((workload_of >= 0) & (node_of >= 0))
+    owner, nodes = workload_of[replicas], node_of[replicas].astype(np.int64)
 
     def only_value(values: Ints) -> Ints:
         lowest, highest = np.full(len(names), np.iinfo(np.int64).max), np.full(len(names), -1)

@@ -36,8 +36,7 @@ def autoscaler_estimate(state: ConsolidationState, timetable: PlannerTimetable) 
     if not (provisioning.pending and provisioning.catalogue.offers):
         return Estimate(state.limits.minimum, {}, is_finished=True)
     plan_seconds = _TRIALS_FOR_PLAN * state.trial_seconds
-    round_ = state.best.purchase_round.move_round
-    deadline = end_of_plan_without_moves(round_, timetable).reserving(plan_seconds)
+    deadline = end_of_plan_without_moves(timetable).reserving(plan_seconds)
     estimator = Estimator(provisioning, sample_offers(provisioning), state.limits)
     state.announce_step("autoscaler scale-up (price)")
     with (at_least_quick(deadline) if is_quick(plan_seconds) else deadline).enforced():

@@ -106,13 +106,14 @@ def drain(
                 )
                 once_open = None if answer.stats.interrupted else answer.verdict
             drain_search.interrupted = once_open is None
-        timetable.end_search()
-        watch(FINISHING_PHASE)
-        with collection_paused():
-            answer = _document(snapshot, nodes, drain_search, baseline, once_open)
-        if execution_of is not None:
-            execution = execution_of(answer, snapshot, drain_search.task.move_cluster, search, timetable)
-            answer = answer.model_copy(update={"execution": execution})
+        with drain_search.replaying():
+            timetable.end_search()
+            watch(FINISHING_PHASE)
+            with collection_paused():
+                answer = _document(snapshot, nodes, drain_search, baseline, once_open)
+            if execution_of is not None:
+                execution = execution_of(answer, snapshot, drain_search.task.move_cluster, search, timetable)
+                answer = answer.model_copy(update={"execution": execution})
         stats = answer.stats.model_copy(update={"wall_seconds": round(waited + timetable.elapsed, 3)})
         return answer.model_copy(update={"stats": stats, "notes": timetable.notes()})
 

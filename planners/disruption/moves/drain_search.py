@@ -12,6 +12,7 @@ Steps 4 and 5 are omitted if they would exceed the time limit.
 
 from __future__ import annotations
 
+from contextlib import contextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -29,11 +30,12 @@ from .drain_steps import check_drained, drain_error
 from .emptying import NodeEmptier
 from .in_name_order import InNameOrder
 from .proofs import certain_obstacles, search_all_orders, searched_obstacles
+from .retries import exceeds_retries
 from .rounds import DrainSolver
 from .targets import with_preferred_targets
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
     from ....framework.state.moves import Change
     from ....models.progress import ProgressListener
@@ -57,7 +59,7 @@ _OUTPUT_PER_INDEXING: Final = 1.5
 _FIXED_OUTPUT_PER_INDEXING: Final = 0.5
 # The first stages meet each class of pods for the first time, so their pace says little.
 _MIN_SHARE_DRAINED: Final = 0.3
-# From this many moves, the baseline gets a process.
+# From this many moves, the baseline and the replay get a process.
 _MIN_FORKED_PODS: Final = 5_000
 
 
@@ -94,6 +96,9 @@ class DrainSearch:
         self.task, self._snapshot, self._timetable, self._watch = task, snapshot, timetable, watch
         indexing_seconds = timetable.indexing_seconds = timetable.elapsed
         self._unit_seconds = indexing_seconds * len(task.pods) / max(len(snapshot.pods), 1)
+        self._forks = is_worth_forking(options, len(task.pods)) and len(task.pods) >= _MIN_FORKED_PODS
+        # A forked replay runs beside the output.
+        self._replay_seconds = 0.0 if self._forks else _REPLAY_PER_INDEXING * self._unit_seconds
         self._greedy_seconds = _GREEDY_PER_INDEXING * self._unit_seconds  # until it is measured
         self.expected_seconds = indexing_seconds + self._order_seconds
         timetable.expect(
@@ -111,7 +116,7 @@ class DrainSearch:
     @property
     def _order_seconds(self) -> float:
         """The time for a greedy search and its replay."""
-        return self._greedy_seconds + _REPLAY_PER_INDEXING * self._unit_seconds
+        return self._greedy_seconds + self._replay_seconds
 
     @property
     def verdict(self) -> Verdict:
@@ -122,13 +127,12 @@ class DrainSearch:
         return "impossible" if any(not each.operator for each in self.obstacles) else "undecided"
 
     def run(self) -> DrainBaseline:
-        """Search, replay the order, and return the baseline's result.
+        """Search, and return the baseline's result. The order is valid only after `replaying`.
 
         Ctrl-C ends the search, but is raised if the baseline is still running.
         """
-        options, n_pods = self.solver.options, len(self.task.pods)
-        prepare_cycles(self.task.move_cluster.cluster, n_pods)
-        forked = is_worth_forking(options, n_pods) and n_pods >= _MIN_FORKED_PODS
+        options, forked = self.solver.options, self._forks
+        prepare_cycles(self.task.move_cluster.cluster, len(self.task.pods))
         self._watch("draining" if forked else "draining in name order")
         deadline = self.solver.deadline.reserving(0 if forked else self._order_seconds)
         with prefetching(partial(_run_baseline, self.task, deadline), forked=forked) as baseline:
@@ -146,9 +150,28 @@ class DrainSearch:
             self._timetable.omit(UNFINISHED)
         is_spent = self.solver.deadline.remaining <= SPENT_SHARE * options.time_limit
         self.timed_out = is_spent and self.changes is None and not self.obstacles
-        if (order := self.changes) is not None and order is not self._replayed:
-            self.interrupted |= run_to_the_end(lambda: check_drained(self.task, order, self._watch))[1]
         return result
+
+    @contextmanager
+    def replaying(self) -> Iterator[None]:
+        """Replay the order before a block, or during it if the drain is large and a core is free.
+
+        Raises
+        ------
+        ReplayFailure
+            Naming the first invalid step or node.
+        """
+        order = self.changes
+        if order is None or order is self._replayed:
+            yield
+        elif not self._forks:
+            self.interrupted |= run_to_the_end(lambda: check_drained(self.task, order, self._watch))[1]
+            yield
+        else:
+            with prefetching(lambda: drain_error(self.task, order), forked=True) as replay:
+                yield
+                if replay.result():
+                    check_drained(self.task, order, self._watch)
 
     def _decide(self, baseline: Callable[[], Sequence[Change] | None]) -> None:
         """Find an order or a proof, and improve the order."""
@@ -205,9 +228,7 @@ class DrainSearch:
         """Search greedily, and revise the warning about the time limit by the pace of that."""
 
         def expect_end_at(end: float) -> None:
-            self._timetable.warn_unless_time_for(
-                end - peek_clock() + _REPLAY_PER_INDEXING * self._unit_seconds
-            )
+            self._timetable.warn_unless_time_for(end - peek_clock() + self._replay_seconds)
 
         start = peek_clock()
         pace = GreedyPace(self._watch, expect_end_at, _MIN_SHARE_DRAINED)
@@ -230,7 +251,8 @@ class DrainSearch:
         task = self.task
         changes = (*task.terminating_pod_steps, *changes)
         # A rolling drain can evict a Job's pod twice, which only the greedy search counts.
-        needs_replay |= task.is_rolling and bool(task.move_cluster.rules.allowances.jobs)
+        if task.is_rolling and exceeds_retries(task.move_cluster.rules, changes):
+            return None
         if needs_replay:
             if drain_error(task, changes, self._watch):
                 return None

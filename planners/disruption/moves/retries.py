@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.state.moves import Bind
+from ....framework.state.moves import Bind, Mark
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,6 +21,13 @@ if TYPE_CHECKING:
     from ....framework.planning.moves.rules import MoveRules
     from ....framework.state.moves import Change
     from ....framework.state.state import State
+
+
+def exceeds_retries(rules: MoveRules, steps: Iterable[Change]) -> bool:
+    """Whether some steps evict the pods of a Job more often than it allows."""
+    job_of, jobs = rules.allowances.job_of, rules.allowances.jobs
+    evictions = Counter(job_of[s.pod].job for s in steps if isinstance(s, Mark) and s.pod in job_of)
+    return any(count > jobs[job].retries for job, count in evictions.items())
 
 
 class SpareRetries:

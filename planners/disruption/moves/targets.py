@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.planning.measures.replicas import exposure_of, has_visible_cost, shares_node_with_replica
+from ....framework.planning.measures.replicas import exposure_on, has_visible_cost, shares_node_with_replica
 from ....framework.state.moves import Bind, Leave, Uncordon
 from ....framework.state.state import State
 from ....solver.plans.apply import apply_moves
@@ -33,8 +33,12 @@ def _end_state(task: DrainTask, changes: Sequence[Change]) -> State:
 
 def exposure_after(task: DrainTask, changes: Sequence[Change]) -> Exposure:
     """Return the workloads that a drain's valid steps bring onto one node or into one zone."""
-    cluster, moved = task.move_cluster.cluster, (change.pod for change in changes if isinstance(change, Bind))
-    return exposure_of(cluster, _end_state(task, changes), moved, State.initial(cluster))
+    cluster, targets = task.move_cluster.cluster, {c.pod: c.node for c in changes if isinstance(c, Bind)}
+    before = State.initial(cluster).node_of
+    after = before.copy()
+    after[[change.pod for change in changes if isinstance(change, Leave)]] = -1
+    after[list(targets)] = list(targets.values())  # a replacement that leaves again is also bound again
+    return exposure_on(cluster, after, targets, before)
 
 
 def with_preferred_targets(task: DrainTask, changes: Sequence[Change], seconds: float) -> Sequence[Change]:

@@ -26,10 +26,9 @@ if TYPE_CHECKING:
 
 # A pass orders the moves once or twice and replays them. This is for a plan that moves every pod.
 _PASS_PER_INDEXING: Final = 2.0
-# Describing and printing an answer: a fixed part, more if every pod may move, and more for another index.
+# Describing and printing an answer: a fixed part, and more if every pod may move.
 _OUTPUT_PER_INDEXING: Final = 0.4
 _MOVES_PER_INDEXING: Final = 0.8
-_INDEX_FOR_EXECUTION: Final = 0.6
 # The search leaves at least the first share of the limit, and time for the passes only within the second.
 _MIN_RESERVE_SHARE: Final = 0.1
 _MAX_RESERVE_SHARE: Final = 1 / 3
@@ -39,17 +38,13 @@ def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
     """Estimate the time for describing and printing the answer of a round."""
     n_pods = len(round_.cluster.pending)
     n_placed = n_pods - len(round_.mobility.replacement_by_pod) + round_.mobility.max_moves
-    factor = _fixed_output_factor(round_) + _MOVES_PER_INDEXING * min(n_placed / max(n_pods, 1), 1)
+    factor = _OUTPUT_PER_INDEXING + _MOVES_PER_INDEXING * min(n_placed / max(n_pods, 1), 1)
     return factor * indexing_seconds
 
 
-def _fixed_output_factor(round_: MoveRound) -> float:
-    return _OUTPUT_PER_INDEXING + _INDEX_FOR_EXECUTION * round_.move_cluster.has_safe_targets
-
-
-def end_of_plan_without_moves(round_: MoveRound, timetable: PlannerTimetable) -> Deadline:
+def end_of_plan_without_moves(timetable: PlannerTimetable) -> Deadline:
     """Return when a plan that moves no pod must be complete. Its output takes the least time."""
-    return timetable.end.reserving(_fixed_output_factor(round_) * timetable.indexing_seconds)
+    return timetable.end.reserving(_OUTPUT_PER_INDEXING * timetable.indexing_seconds)
 
 
 def search_seconds(timetable: PlannerTimetable) -> float:
