@@ -1,8 +1,7 @@
 """Preemption's dry runs on capacity, node by node. `cycle.capacity_dry_runs` describes them and the arrays.
 
-The spare capacity is kept in five variables, which is several times faster than an array: three requested
-resources, the pod slots, and the one other capacity that a filter may add. Their bitwise OR is negative if
-one of them is.
+The spare capacity is kept in five variables, so that it stays in registers: three requested resources, the
+pod slots, and the one other capacity that a filter may add. Their bitwise OR is negative if one of them is.
 """
 
 from __future__ import annotations

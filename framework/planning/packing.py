@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ..cycle.cycle import find_node
 from ..cycle.runtime import framework_for
 from .measures.group_rules import nodes_for_member
 
@@ -27,6 +28,16 @@ def first_node(state: State, pod: int, nodes: Ints) -> int:
 def first_by_name(state: State, pod: int, nodes: Ints) -> int:
     """First fit, in order of node names."""
     return int(nodes[state.cluster.name_ranks[nodes].argmin()])
+
+
+def by_scores(state: State, pod: int, nodes: Ints) -> int:
+    """Choose the node that kube-scheduler scores highest."""
+    if len(nodes) == 1:
+        return int(nodes[0])
+    within = np.zeros(state.cluster.n_nodes, dtype=np.bool_)
+    within[nodes] = True
+    cycle = find_node(framework_for(state.cluster, pod), state, pod, within)
+    return cycle.node if cycle.outcome == "bound" else -1
 
 
 def tightest_node(state: State, pod: int, nodes: Ints) -> int:

@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.cycle.runtime import framework_for
-from ...framework.definitions.status import Status
+from ...framework.planning.packing import by_scores
 from ...framework.state.free_capacity import POD_SLOTS, free_on
 from ..ordering.decoding import bind_fitting_pods
 from ..plans.apply import new_allocations
@@ -17,8 +16,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from ...encoders.problem import Problem
-    from ...framework.definitions.arrays import Ints
-    from ...framework.state.state import State
     from ..deadline import Deadline
     from .candidate import EditablePlan
 
@@ -27,7 +24,7 @@ def fill_free_capacity(plan: EditablePlan, problem: Problem, deadline: Deadline)
     """Append bindings that pass the filters in a plan's final state. Its earlier steps stay valid."""
     pods = list(_pods_with_capacity(plan, problem))
     end = plan.end.copy()
-    if bindings := bind_fitting_pods(end, pods, _highest_score, deadline):
+    if bindings := bind_fitting_pods(end, pods, by_scores, deadline):
         allocations = new_allocations(problem.state, end)
         plan.adopt_unless_worse(Outcome.without_roles((*plan.outcome.moves, *bindings), allocations), end)
 
@@ -42,9 +39,3 @@ def _pods_with_capacity(plan: EditablePlan, problem: Problem) -> Iterator[int]:
         fits = (resources >= cls.request[:, None]).all(axis=0) & has_slot & cls.mask
         if cls.served_by_devices or np.count_nonzero(fits):
             yield from pods
-
-
-def _highest_score(state: State, pod: int, nodes: Ints) -> int:
-    scores = framework_for(state.cluster, pod).score(state, pod, nodes)
-    totals = 0 if isinstance(scores, Status) else sum(scores.values())
-    return int(nodes[np.argmax(totals)])

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ....framework.cycle.cycle import best_node, find_node
+from ....framework.cycle.cycle import best_node
 from ....framework.cycle.runtime import framework_for
-from ....framework.planning.packing import choose_node, first_by_name
+from ....framework.planning.packing import by_scores, choose_node, first_by_name
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -21,16 +21,6 @@ if TYPE_CHECKING:
     from ....framework.planning.moves.placement import Choose
     from ....framework.planning.packing import NodeChoice
     from ....framework.state.state import State
-
-
-def by_scores(state: State, pod: int, nodes: Ints) -> int:
-    """Choose the node that kube-scheduler scores highest."""
-    if len(nodes) == 1:
-        return int(nodes[0])
-    within = np.zeros(state.cluster.n_nodes, dtype=np.bool_)
-    within[nodes] = True
-    cycle = find_node(framework_for(state.cluster, pod), state, pod, within)
-    return cycle.node if cycle.outcome == "bound" else -1
 
 
 def by_best_fit(state: State, pod: int, nodes: Ints) -> int:
