@@ -5,10 +5,10 @@ provided that a selector has an `In` or `Exists` requirement or is limited to a 
 
 Both keep *postings*: for each pair of a namespace and a label, the positions of the entries listed under it.
 A lookup takes its candidates from the postings, and then tests each with the whole selector. In a pair, None
-stands for any namespace, or for no label in particular.
+stands for any namespace, or for any value.
 """
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final, Generic, TypeVar
 
@@ -38,11 +38,6 @@ def _required_labels(item: Requirement) -> list[_Label] | None:
     return [(item.key, None)] if item.operator == "Exists" else None
 
 
-def _index_keys_of(labels: Mapping[str, str]) -> list[_Label | None]:
-    """Return the index entries of an object; every object has the entry None."""
-    return [None, *labels.items(), *[(key, None) for key in labels]]
-
-
 class LabelIndex:
     """Finds the objects that a selector matches.
 
@@ -54,26 +49,30 @@ class LabelIndex:
 
     def __init__(self, objects: Sequence[tuple[str, Mapping[str, str]]]) -> None:
         self._objects = objects
-        self._postings: dict[tuple[str | None, _Label | None], list[int]] = {}
+        self._with_key: defaultdict[str, list[int]] = defaultdict(list)
+        self._in_namespace: defaultdict[str, list[int]] = defaultdict(list)
         for number, (namespace, labels) in enumerate(objects):
-            for label in _index_keys_of(labels):
-                self._postings.setdefault((namespace, label), []).append(number)
-                self._postings.setdefault((None, label), []).append(number)
+            self._in_namespace[namespace].append(number)
+            for key in labels:
+                self._with_key[key].append(number)
+        # Selectors read few of the keys, so the postings of each are made on first use.
+        self._postings: dict[tuple[str, bool, bool], dict[tuple[str | None, str | None], list[int]]] = {}
 
     def select(self, namespaces: Scope, selector: CompiledSelector) -> list[int]:
         """Return the positions of the matching objects, ascending."""
-        scopes = index_scopes(namespaces)
+        objects, scopes = self._objects, index_scopes(namespaces)
         # Each requirement gives a list of candidates that includes all matches. Test the shortest list.
-        shortest = self._candidates(scopes, (None,))
+        shortest: list[Sequence[int]] | None = None
         for item in selector.requirements:
             if (labels := _required_labels(item)) is not None:
-                candidates = self._candidates(scopes, labels)
-                if candidates[0] < shortest[0]:
-                    shortest = candidates
-        objects, (_, postings) = self._objects, shortest
+                postings = [self._listed(scope, *label) for scope in scopes for label in labels]
+                if shortest is None or sum(map(len, postings)) < sum(map(len, shortest)):
+                    shortest = postings
+        if shortest is None:
+            shortest = [range(len(objects)) if s is None else self._in_namespace.get(s, ()) for s in scopes]
         matches = [
             number
-            for numbers in postings
+            for numbers in shortest
             for number in numbers
             if (namespaces is None or objects[number][0] in namespaces)
             and selector.matches(objects[number][1])
@@ -81,18 +80,17 @@ class LabelIndex:
         matches.sort()
         return matches
 
-    def _candidates(
-        self, scopes: Iterable[str | None], labels: Sequence[_Label | None]
-    ) -> tuple[int, list[Sequence[int]]]:
-        """Return the total length of the postings of some labels, and these postings."""
-        size = 0
-        postings: list[Sequence[int]] = []
-        for scope in scopes:
-            for label in labels:
-                if numbers := self._postings.get((scope, label)):
-                    size += len(numbers)
-                    postings.append(numbers)
-        return size, postings
+    def _listed(self, scope: str | None, key: str, value: str | None) -> Sequence[int]:
+        """Return the objects of a namespace that have a label."""
+        by_namespace, by_value = scope is not None, value is not None
+        if (postings := self._postings.get((key, by_namespace, by_value))) is None:
+            postings = self._postings[key, by_namespace, by_value] = defaultdict(list)
+            for number in self._with_key.get(key, ()):
+                namespace, labels = self._objects[number]
+                postings[namespace if by_namespace else None, labels[key] if by_value else None].append(
+                    number
+                )
+        return postings.get((scope, value), ())
 
 
 class SelectorIndex(Generic[T]):
@@ -105,36 +103,44 @@ class SelectorIndex(Generic[T]):
 
     def __init__(self, entries: Iterable[tuple[Scope, CompiledSelector, T]]) -> None:
         self._entries = list(entries)
-        self._postings: dict[str | None, dict[_Label | None, list[int]]] = {}
+        # By namespace, key and value. A selector without a required label is a candidate for every object.
+        self._postings: dict[str | None, dict[str, dict[str | None, list[int]]]] = {}
+        self._unlisted: dict[str | None, list[int]] = {}
         requirement_counts = Counter(
-            (scope, item)
-            for namespaces, selector, _ in self._entries
-            for scope in index_scopes(namespaces)
-            for item in selector.requirements
+            [
+                (scope, item)
+                for namespaces, selector, _ in self._entries
+                for scope in index_scopes(namespaces)
+                for item in selector.requirements
+            ]
         )
         for number, (namespaces, selector, _) in enumerate(self._entries):
+            required = [item for item in selector.requirements if item.operator in ("In", "Exists")]
             for scope in index_scopes(namespaces):
-                # Prefer an `In` requirement, and then the one that the fewest selectors use.
-                choices = [
-                    ((item.operator != "In", requirement_counts[scope, item]), labels)
-                    for item in selector.requirements
-                    if (labels := _required_labels(item)) is not None
-                ]
-                indexed_labels: Sequence[_Label | None] = (None,)  # a candidate for every object
-                if choices:
-                    _, indexed_labels = min(choices, key=lambda choice: choice[0])
-                for label in indexed_labels:
-                    self._postings.setdefault(scope, {}).setdefault(label, []).append(number)
+                if not required:
+                    self._unlisted.setdefault(scope, []).append(number)
+                    continue
+                rarest = required[0]
+                if len(required) > 1:  # prefer an `In`, and then the one that the fewest selectors use
+                    _, _, rarest = min(
+                        (r.operator != "In", requirement_counts[scope, r], r) for r in required
+                    )
+                by_value = self._postings.setdefault(scope, {}).setdefault(rarest.key, {})
+                for value in rarest.values if rarest.operator == "In" else (None,):
+                    by_value.setdefault(value, []).append(number)
 
     def matching(self, namespace: str, labels: Mapping[str, str]) -> list[T]:
         """Return the values of the selectors that match an object, in the order of the entries."""
-        if not self._entries:
-            return []
         candidates: list[int] = []
         for scope in (namespace, None):
-            if postings := self._postings.get(scope):
-                for label in _index_keys_of(labels):
-                    candidates += postings.get(label, ())
+            candidates += self._unlisted.get(scope, ())
+            if by_key := self._postings.get(scope):
+                for key in labels:
+                    if key in by_key:
+                        candidates += by_key[key].get(labels[key], ())
+                        candidates += by_key[key].get(None, ())
+        if not candidates:
+            return []
         candidates.sort()
         return [
             value
