@@ -43,7 +43,7 @@ MAX_DISTINCT_DEVICES = 64
 """The maximum number of devices for which each may get its own kind."""
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False, slots=True)
 class DeviceKind:
     """Equivalent devices; each shared device is its own kind.
 
@@ -74,7 +74,7 @@ class DeviceKind:
     @property
     def is_multi_node(self) -> bool:
         """Whether the devices are accessible from more than one node."""
-        return self.accessible_nodes is None or int(self.accessible_nodes.sum()) > 1
+        return self.accessible_nodes is None or int(np.count_nonzero(self.accessible_nodes)) > 1
 
     def is_accessible_from(self, node: int) -> bool:
         """Whether the devices are accessible from a node."""
@@ -116,6 +116,7 @@ class DeviceProblem:
     ignores_identity: bool = False
     kinds: list[DeviceKind] = field(default_factory=list)
     _kind_of: dict[int, DeviceKind] = field(default_factory=dict)
+    _may_be_freed: dict[str, bool] = field(default_factory=dict)  # by claim
     _max_claims_cache: dict[int, Ints] = field(default_factory=dict)  # by specification; -1 if not computed
 
     def spec(self, key: str) -> ClaimSpec:
@@ -259,11 +260,13 @@ class DeviceProblem:
         """Whether the devices are free, or the claim that holds them may be deallocated in this round."""
         if kind.holder is None:
             return True
-        consumers = self.claims.reserved.get(kind.holder, frozenset())
-        if not self.can_be_deallocated_when_unused(kind.holder):
-            return False
-        # A consumer is a pod's index, or the name of something else, such as a pod group, which never leaves.
-        return all(isinstance(consumer, int) and self._may_leave(consumer) for consumer in consumers)
+        if (may_be_freed := self._may_be_freed.get(kind.holder)) is None:
+            # A consumer is a pod's index, or the name of something that never leaves, such as a pod group.
+            consumers = self.claims.reserved.get(kind.holder, frozenset())
+            may_leave = all(isinstance(i, int) and self._may_leave(i) for i in consumers)
+            may_be_freed = may_leave and self.can_be_deallocated_when_unused(kind.holder)
+            self._may_be_freed[kind.holder] = may_be_freed
+        return may_be_freed
 
     def can_be_deallocated_when_unused(self, key: str) -> bool:
         """Whether anything would deallocate an allocated claim once its consumers are gone.

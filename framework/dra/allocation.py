@@ -222,7 +222,7 @@ def has_failed(claim: api.ResourceClaim, now: datetime) -> bool:
     Source: kube-scheduler 1.36.2 plugins/dynamicresources (isClaimReadyForBinding, isClaimTimeout).
     """
     allocation = claim.status.allocation
-    if allocation is None:
+    if allocation is None or not any([result.binding_conditions for result in allocation.devices.results]):
         return False
     statuses = {(item.driver, item.pool, item.device, item.share_id): item for item in claim.status.devices}
     for result in allocation.devices.results:

@@ -96,7 +96,7 @@ class AllocationCache:
 
     def on_node(self, claims: "ClaimState", n: int) -> AllocatorResult:
         """Return the allocator's result on node n, from the cache if it is still valid."""
-        version = int(claims.pool_versions[self._inventory.pools_of_nodes[n]].max())
+        version = max(claims.pool_versions[self._inventory.pools_of_nodes[n]].tolist())
         result = self._results[n]
         if result is None or self._versions[n] != version:
             result = self._results[n] = self.run_allocator(claims, n)
@@ -106,7 +106,7 @@ class AllocationCache:
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
-        newest = claims.pool_versions[self._inventory.pools_of_nodes].max(axis=1)
+        newest = claims.pool_versions.take(self._inventory.pools_of_nodes.T).max(axis=0)
         for n in np.flatnonzero(nodes & (newest != self._versions)).tolist():
             self.on_node(claims, n)
         return self._verdicts

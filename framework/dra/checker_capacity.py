@@ -85,11 +85,10 @@ def faults(
         The claims that may be blamed. Overcommitment that existed before them is not reported.
     """
     newly_allocated: set[Id] = {result.id for key in new for result in allocations[key].results}
-    published = {
-        PublishedDevice(item, device).id: PublishedDevice(item, device)
-        for item in devices.slices
-        for device in item.spec.devices
-    }
+    pools = {(driver, pool) for driver, pool, _ in newly_allocated}  # no rule links different pools
+    slices = [item for item in devices.slices if (item.spec.driver, item.spec.pool.name) in pools]
+    listed = (PublishedDevice(item, device) for item in slices for device in item.spec.devices)
+    published = {device.id: device for device in listed}
     blamed = frozenset(new)
     for key, allocation in allocations.items():
         if key in blamed:
@@ -110,7 +109,7 @@ def faults(
     for id_ in shareable & shares.keys() & published.keys():
         yield from _capacity_faults(published[id_], shares[id_])
     if devices.partitions_enabled:
-        yield from _counter_faults(devices.slices, {*exclusive, *shares}, newly_allocated)
+        yield from _counter_faults(slices, {*exclusive, *shares}, newly_allocated)
 
 
 def _is_share(devices: PublishedDevices, result: DeviceResult) -> bool:

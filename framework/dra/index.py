@@ -64,6 +64,7 @@ class DeviceIndex:
         self._pod_claims = PodClaims(self.claims, groups)
         self._of_pod: dict[int, tuple[PodClaim, ...] | UnusableClaimError] = {}
         self._specs_of: dict[str, ClaimSpec] = {}
+        self._needs_devices: dict[int, bool] = {}
 
     @cached_property
     def initial_allocations(self) -> dict[str, Allocation]:
@@ -186,8 +187,11 @@ class DeviceIndex:
 
     def needs_devices(self, i: int) -> bool:
         """Whether devices affect pod i's placement: it requests them, and its profile filters by them."""
-        profile = self._profile(i)
-        return self.requests_devices(i) and (profile is None or profile.filters_by_devices)
+        if (needs := self._needs_devices.get(i)) is None:
+            profile = self._profile(i)
+            needs = self.requests_devices(i) and (profile is None or profile.filters_by_devices)
+            self._needs_devices[i] = needs
+        return needs
 
     def needs_allocated_claims(self, i: int) -> bool:
         """Whether pod i's claims must be allocated already, because its profile allocates none."""
@@ -320,8 +324,8 @@ def _uses_devices(cluster: "Cluster") -> bool:
     snapshot = cluster.snapshot
     if not cluster.gates.enabled("DynamicResourceAllocation"):
         return False
-    has_claims = any(info.pod.spec.resource_claims for info in cluster.pods)
-    return bool(has_claims or snapshot.resource_claims or snapshot.device_classes)
+    has_objects = bool(snapshot.resource_claims or snapshot.device_classes)
+    return has_objects or any(info.pod.spec.resource_claims for info in cluster.pods)
 
 
 @cached(Dependency.NODES | Dependency.PODS)

@@ -68,6 +68,10 @@ class Inventory:
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
         self._capacity_classes: dict[Any, int] = {}
+        self._numbers: dict[Any, int] = {}  # of attributes, and of amounts
+        # Devices share equal attributes and capacities in memory, which are slow to compare by value.
+        self._attributes_by_id: dict[tuple[int, str], tuple[dict[str, Attribute], int]] = {}
+        self._capacities_by_id: dict[tuple[int, str], tuple[int, int]] = {}
         self._views: dict[tuple[int | None, ...], View] = {}
         self._view_of_node: dict[int, View] = {}
 
@@ -160,24 +164,24 @@ class Inventory:
         """Build a device, and register its identity, content, capacity class and counter consumption."""
         driver, pool = slice_.pool
         shared = self._sharing_enabled and spec.allow_multiple_allocations
-        attributes = _attributes(spec, driver, lists=self._list_attributes_enabled)
-        capacity = tuple(sorted((name, amount.value) for name, amount in spec.capacity.items()))
-        content = (driver, tuple(sorted(attributes.items())), capacity, shared)
+        attributes, attributes_number = self._attributes_of(spec, driver)
+        capacity_class, amounts_number = self._capacity_numbers(spec, driver)
+        content = (driver, attributes_number, amounts_number, shared)
         id_ = DeviceId(driver, pool, spec.name)
         identity = self.identify(id_)
-        capacity_key = (driver, *sorted(spec.capacity.items(), key=itemgetter(0)))
-        where = f"device {spec.name} in slice {slice_.name}"
         uses_binding_conditions = bool(spec.binding_conditions)
         device = Device(
             number=number,
             identity=identity,
             content=self._content_numbers.setdefault(content, len(self.contents)),
-            capacity_class=self._capacity_classes.setdefault(capacity_key, len(self._capacity_classes)),
+            capacity_class=capacity_class,
             id=id_,
             spec=spec,
             slice=slice_,
             attributes=attributes,
-            nodes=self._node_mask(spec, where) if slice_.per_device else None,
+            nodes=self._node_mask(spec, f"device {spec.name} in slice {slice_.name}")
+            if slice_.per_device
+            else None,
             shared=shared,
             counters=slice_.scope.record_consumption(spec, identity),
             # A device that consumes counters can only be allocated with DRAPartitionableDevices.
@@ -187,6 +191,25 @@ class Inventory:
         if device.content == len(self.contents):
             self.contents.append(device)
         return device
+
+    def _attributes_of(self, spec: api.Device, driver: str) -> tuple[dict[str, Attribute], int]:
+        """Return a device's attributes, and a number that is equal for equal ones."""
+        if (key := (id(spec.attributes), driver)) not in self._attributes_by_id:
+            attributes = _attributes(spec, driver, lists=self._list_attributes_enabled)
+            number = self._numbers.setdefault(tuple(sorted(attributes.items())), len(self._numbers))
+            self._attributes_by_id[key] = attributes, number
+        return self._attributes_by_id[key]
+
+    def _capacity_numbers(self, spec: api.Device, driver: str) -> tuple[int, int]:
+        """Return a device's `capacity_class`, and a number that is equal for equal amounts."""
+        if (key := (id(spec.capacity), driver)) not in self._capacities_by_id:
+            capacities = sorted(spec.capacity.items(), key=itemgetter(0))
+            amounts = tuple((name, capacity.value) for name, capacity in capacities)
+            self._capacities_by_id[key] = (
+                self._capacity_classes.setdefault((driver, *capacities), len(self._capacity_classes)),
+                self._numbers.setdefault(amounts, len(self._numbers)),
+            )
+        return self._capacities_by_id[key]
 
     def _pool_number(self, pool: PoolId) -> int:
         return self._pool_numbers.setdefault(pool, len(self._pool_numbers))

@@ -13,7 +13,6 @@ pkg/controller/resourceclaim.
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import copy
-from fractions import Fraction
 from itertools import count
 from typing import TYPE_CHECKING, Final
 
@@ -79,7 +78,7 @@ class ClaimState:
         self._exclusive: dict[int, int] = {}
         self._shares: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
-        # For each pod, the allocations and reservations made by its `place`.
+        # For each pod that has claims, the allocations and reservations made by its `place`.
         self._added_by_pod: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
         for key, allocation in index.initial_allocations.items():
             self._allocate(key, allocation)
@@ -105,20 +104,21 @@ class ClaimState:
         allocations : mapping
             Claim key to allocation, for those of the pod's claims that are not allocated yet.
         """
+        consumers = self._index.consumers_of(i, allocations)
+        if not consumers and i not in self._claims_of:  # as for most pods, which so never copy the tables
+            return
         self._before_change(_CLAIM_TABLES)
         for key, allocation in allocations.items():
             self._allocate(key, allocation)
-        new = [
-            (key, consumer)
-            for key, consumer in self._index.consumers_of(i, allocations)
-            if consumer not in self.reserved.get(key, ())
-        ]
+        new = [(key, consumer) for key, consumer in consumers if consumer not in self.reserved.get(key, ())]
         for key, consumer in new:
             self._reserve(key, consumer)
         self._added_by_pod[i] = (tuple(allocations), tuple(new))
 
     def remove(self, i: int) -> None:
         """Release the claims of pod i, and deallocate those without another consumer."""
+        if i not in self._claims_of and i not in self._added_by_pod:
+            return
         self._before_change(_CLAIM_TABLES)
         for key in self._claims_of.get(i, ()):
             self._release(key, i)
@@ -128,8 +128,10 @@ class ClaimState:
 
     def take_back(self, i: int) -> None:
         """Undo `place` for pod i. Several placements must be undone in reverse order."""
+        if i not in self._added_by_pod:
+            return
         self._before_change(_CLAIM_TABLES)
-        allocated, reserved = self._added_by_pod.pop(i, ((), ()))
+        allocated, reserved = self._added_by_pod.pop(i)
         for key, consumer in reserved:
             self._release(key, consumer)
         for key in allocated:
@@ -247,11 +249,11 @@ class ClaimState:
         if not counts[identity]:
             del counts[identity]
         if shared:
-            consumed = self._consumed.get(identity, _NOTHING)
-            self._consumed[identity] = {
-                **consumed,
-                **{name: consumed.get(name, Fraction(0)) + sign * amount for name, amount in result.consumed},
-            }
+            before = self._consumed.get(identity, _NOTHING)
+            after = self._consumed[identity] = dict(before)
+            for name, amount in result.consumed:
+                change = amount if sign > 0 else -amount
+                after[name] = before[name] + change if name in before else change
 
     def _reserve(self, key: str, consumer: Consumer) -> None:
         self.reserved[key] = self.reserved.get(key, frozenset()) | {consumer}

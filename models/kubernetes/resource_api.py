@@ -12,7 +12,7 @@ from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
-from .base import Bool, Int64, KubeModel, Texts, Timestamp, shared
+from .base import Bool, Int64, KubeModel, Texts, Timestamp, interned, shared
 from .label_selectors import NodeSelector
 from .meta import Condition, KubeObject, ObjectMeta
 from .quantity import QuantityField
@@ -126,8 +126,8 @@ class Device(KubeModel):
     """A device of a slice. Names without a domain belong to the driver's."""
 
     name: str
-    attributes: dict[str, DeviceAttribute] = Field(default_factory=dict)
-    capacity: dict[str, DeviceCapacity] = Field(default_factory=dict)
+    attributes: Annotated[dict[str, DeviceAttribute], interned()] = Field(default_factory=dict)
+    capacity: Annotated[dict[str, DeviceCapacity], interned()] = Field(default_factory=dict)
     consumes_counters: tuple[DeviceCounterConsumption, ...] = ()
     node_name: str | None = None
     node_selector: NodeSelector | None = None
