@@ -2,16 +2,13 @@
 
 Equivalent pods form a class, so that the model counts them instead of having variables for each pod. Pods
 are equivalent if they have the same *class key*. A pod's *static mask* holds the nodes that pass those
-filters that do not depend on other pods. In array shapes, N is the number of nodes and P of pods.
-
-A *victim class* holds the running pods of one node whose eviction costs and frees the same.
+filters that do not depend on other pods. `victim_classes` groups the running pods.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial, reduce
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -19,19 +16,13 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
 from ..framework.planning.measures.custom_tiers import custom_tiers
-from ..framework.planning.measures.preferences import occupying_pods
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
-from ..framework.rules.budgets import budgets, charged_budgets
-from ..framework.rules.eviction_limits import never_evict_mask
-from ..framework.rules.eviction_units import eviction_units, preemptor_nodes, unit_group
-from ..framework.rules.preemptor_priority import min_preemptor_priority
-from ..framework.rules.queue_preemption import queue_class_of
+from ..framework.rules.budgets import budgets
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
-from ..models.extensions import ACTIVE, attributed
-from ..models.kubernetes.queueing import UNQUEUED
+from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
@@ -39,7 +30,8 @@ from .device_problem import may_merge
 from .devices.build import device_problem
 from .family import no_limit
 from .node_limits import NodeLimitsPool
-from .problem import PodClass, Problem, VictimClass, by_node
+from .problem import PodClass, Problem, by_node
+from .victim_classes import moving_classes, preemptible_classes, tier_traits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable
@@ -50,30 +42,8 @@ if TYPE_CHECKING:
     from .mobility import Mobility
 
 
-# The number of running pods between two progress reports.
-_PODS_PER_REPORT: Final = 1024
 # Creating more variables only to validate an encoder would delay the search too much.
 _MAX_VALIDATED_VARIABLES: Final = 200_000
-
-
-class _VictimKey(NamedTuple):
-    """The values that the pods of one victim class share."""
-
-    node: int
-    atomic_group: int | None  # the index of the pod group that is evicted as a whole
-    charged_pdbs: tuple[int, ...]
-    other_traits: Hashable  # only compared, to keep different pods apart
-
-
-class _PreemptorReach(NamedTuple):
-    """The running pods that the pending pods could preempt, in terms of priorities and queue classes.
-
-    A running pod with a *queue class* may be preempted only from the job queues that list this class.
-    """
-
-    evicts_below: Ints  # int64[N]: each node's preemptors may evict pods below this priority
-    queue_limited: Bools  # bool[N]: the nodes with a preemptor whose job queue lowers `evicts_below`
-    queue_classes: set[str]  # the queue classes that some pending pod may preempt
 
 
 @bulk_allocation()
@@ -100,10 +70,10 @@ def build_problem(
         for key, pods in with_checkpoints(pods_by_key.items())
     }
     if mobility is None:
-        reach = _preemptor_reach(cluster, pods_by_key, static_masks)
-        victims = _preemptible_classes(cluster, state, reach, listener)
+        preemptors = ((pods[0], static_masks[key]) for key, pods in pods_by_key.items())
+        victims = preemptible_classes(cluster, state, preemptors, listener)
     else:
-        victims = _moving_classes(cluster, state, mobility, class_key)
+        victims = moving_classes(cluster, state, mobility, class_key, listener)
 
     problem = Problem(
         cluster=cluster,
@@ -117,10 +87,10 @@ def build_problem(
         victims_on=by_node(victims),
     )
     classes = []
-    pool = NodeLimitsPool()
+    builder = _ClassBuilder(problem)
     for index, (key, pods) in enumerate(pods_by_key.items()):
         listener("finding classes: classes", index, len(pods_by_key))
-        classes.append(_pod_class(problem, index, tuple(pods), static_masks[key], pool))
+        classes.append(builder.build(index, tuple(pods), static_masks[key]))
     problem = replace(problem, classes=tuple(classes))
     _validate_custom_constraints(problem)
     return problem
@@ -150,15 +120,9 @@ def _refined_class_key(
         i in protected,
         move_keys.get(i),
         weights.get(i),
-        _tier_traits(cluster, i),
+        tier_traits(cluster, i),
         class_key(i),
     )
-
-
-def _tier_traits(cluster: Cluster, i: int) -> Hashable:
-    """Return the further fields of pod i that custom tiers read."""
-    tiers = custom_tiers(cluster).values()
-    return tuple([attributed(f"tier {t.name}", t.traits)(cluster.pods[i]) for t in tiers if t.traits])
 
 
 def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int], Hashable]:
@@ -184,173 +148,37 @@ def _class_key(cluster: Cluster, devices: DeviceProblem | None) -> Callable[[int
     return key
 
 
-def _pod_class(
-    problem: Problem, index: int, pods: tuple[int, ...], static_mask: Bools, pool: NodeLimitsPool
-) -> PodClass:
-    """Build a pod class, with the per-node limits of all families applied."""
-    cluster = problem.cluster
-    info = cluster.pods[pods[0]]
-    demand = resource_demand(cluster, info.index)
-    with_limit = partial(
-        PodClass,
-        index=index,
-        pods=pods,
-        priority=info.priority,
-        preempts=info.preempts,
-        request=np.array(demand or [0] * len(cluster.resources), dtype=cluster.dtype),
-        checks_resources=demand is not None,
-        served_by_devices={
-            cluster.resource_index[name]: ~nodes_with_allocatable(cluster, name)
-            for name in device_backed_resources(cluster, info.index)
-        },
-    )
-    limits = pool.of_mask(static_mask, len(pods))
-    pod_class = with_limit(mask=limits.mask, limit=limits)
-    for family in ENCODERS:
-        if family.limit is not no_limit and (limit := family.limit(problem, pod_class)) is not None:
-            limits = pool.lowered(limits, limit)
-            pod_class = with_limit(mask=limits.mask, limit=limits)
-    return pod_class
+class _ClassBuilder:
+    """Builds the pod classes of one problem, which share equal requests and limits."""
 
+    def __init__(self, problem: Problem) -> None:
+        self._problem = problem
+        self._limits = NodeLimitsPool()
+        self._limit_functions = [family.limit for family in ENCODERS if family.limit is not no_limit]
+        self._requests: dict[tuple[int, ...] | None, Ints] = {}
 
-def _preemptor_reach(
-    cluster: Cluster, pods_by_key: dict[Hashable, list[int]], static_masks: dict[Hashable, Bools]
-) -> _PreemptorReach:
-    """Return which running pods the pending pods could preempt. Both dictionaries are by class key."""
-    masks_by_priority: dict[int, dict[int, Bools]] = {}  # classes share their masks
-    queue_classes: set[str] = set()
-    queue_limited = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    for key, pods in pods_by_key.items():
-        info, mask = cluster.pods[pods[0]], static_masks[key]
-        queueing = info.pod.spec.queueing or UNQUEUED
-        if queueing.preempts and mask.any():
-            queue_classes.update(queueing.preempts)
-        if info.preempts:
-            priority = min(info.priority, queueing.evicts_below)
-            masks_by_priority.setdefault(priority, {})[id(mask)] = mask
-            if priority < info.priority:
-                queue_limited |= mask
-    evicts_below = np.full(cluster.n_nodes, np.iinfo(np.int64).min, dtype=np.int64)
-    for priority, masks in masks_by_priority.items():
-        nodes = reduce(np.logical_or, masks.values())
-        evicts_below[nodes] = np.maximum(evicts_below[nodes], priority)
-    return _PreemptorReach(evicts_below, queue_limited, queue_classes)
-
-
-def _preemptible_classes(
-    cluster: Cluster, state: State, reach: _PreemptorReach, listener: ProgressListener
-) -> tuple[VictimClass, ...]:
-    """Return the running pods that a preemptor could evict, grouped by cost and freed resources.
-
-    Pods that an eviction limit protects are excluded. A group that is evicted as a whole is included only
-    if every member has a possible preemptor.
-    """
-    protected = never_evict_mask(cluster)
-    unevictable_groups = _unevictable_groups(cluster, reach, protected)
-    claims = _reserved_claims(state)
-    pods_by_key: dict[_VictimKey, list[int]] = {}
-    node_of, evicts_below = state.node_of.tolist(), reach.evicts_below.tolist()
-    has_custom_tiers = bool(custom_tiers(cluster))
-    is_occupying = occupying_pods(cluster).tolist()
-    for number, i in enumerate(cluster.bound):
-        if number % _PODS_PER_REPORT == 0:
-            listener("finding victims: pods", number, len(cluster.bound))
-        info = cluster.pods[i]
-        node = node_of[i]
-        group = unit_group(cluster, i)
-        min_evictor_priority = min_preemptor_priority(cluster, i)
-        if group is not None:
-            is_evictable = group.index not in unevictable_groups
-        elif queue_class := queue_class_of(cluster, i):
-            is_evictable = queue_class in reach.queue_classes
-        else:
-            # A job queue limits only whom its pods evict, not which terminating pods they wait for. So
-            # `evicts_below` may be too low for a terminating pod, which stays a candidate to be safe.
-            may_be_awaited = info.terminating and reach.queue_limited[node]
-            is_evictable = min_evictor_priority <= evicts_below[node] or may_be_awaited
-        if not is_evictable or (protected is not None and protected[i]):
-            continue
-        charged_pdbs = () if info.terminating else tuple(charged_budgets(cluster, i))
-        atomic_group = None if group is None else group.index
-        traits = (
-            info.cls,
-            info.usage,
-            info.min_priority_to_violate_pdb,
-            info.terminating,
-            is_occupying[i],
-            min_evictor_priority,
-            claims.get(i, ()),
-            has_custom_tiers and _tier_traits(cluster, i),
+    def build(self, index: int, pods: tuple[int, ...], static_mask: Bools) -> PodClass:
+        """Return a pod class, with the per-node limits of all families applied."""
+        cluster = self._problem.cluster
+        info = cluster.pods[pods[0]]
+        demand = resource_demand(cluster, info.index)
+        if demand not in self._requests:
+            self._requests[demand] = np.array(demand or [0] * len(cluster.resources), dtype=cluster.dtype)
+        limits = self._limits.of_mask(static_mask, len(pods))
+        pod_class = PodClass(
+            index=index,
+            pods=pods,
+            priority=info.priority,
+            preempts=info.preempts,
+            request=self._requests[demand],
+            checks_resources=demand is not None,
+            mask=limits.mask,
+            limit=limits,
         )
-        pods_by_key.setdefault(_VictimKey(node, atomic_group, charged_pdbs, traits), []).append(i)
-    return _victim_classes(cluster, pods_by_key)
-
-
-def _moving_classes(
-    cluster: Cluster, state: State, mobility: Mobility, class_key: Callable[[int], Hashable]
-) -> tuple[VictimClass, ...]:
-    """Return the movable pods, grouped by the resources they free and their replacement's class."""
-    claims = _reserved_claims(state)
-    pods_by_key: dict[_VictimKey, list[int]] = {}
-    for i, replacement in mobility.replacement_by_pod.items():
-        info = cluster.pods[i]
-        traits = (class_key(replacement), info.count_class, info.usage, claims.get(i, ()))
-        key = _VictimKey(int(state.node_of[i]), None, mobility.pdbs_by_pod[i], traits)
-        pods_by_key.setdefault(key, []).append(i)
-    return _victim_classes(cluster, pods_by_key)
-
-
-def _unevictable_groups(cluster: Cluster, reach: _PreemptorReach, protected: Bools | None) -> frozenset[int]:
-    """Return the groups that are only evicted as a whole and have a member no pending pod can preempt.
-
-    `protected` (bool[P]) marks the pods that an eviction limit protects.
-    """
-
-    def is_unevictable(i: int) -> bool:
-        if protected is not None and protected[i]:
-            return True
-        if queue_class := queue_class_of(cluster, i):
-            return queue_class not in reach.queue_classes
-        return bool(cluster.pods[i].priority >= reach.evicts_below[list(preemptor_nodes(cluster, i))].max())
-
-    # `Group.evicted_together` lists the running pods that are evicted together.
-    return frozenset(
-        group.index for group in eviction_units(cluster) if any(map(is_unevictable, group.evicted_together))
-    )
-
-
-def _victim_classes(cluster: Cluster, pods_by_key: dict[_VictimKey, list[int]]) -> tuple[VictimClass, ...]:
-    return tuple(
-        _victim_class(cluster, index, key, pods)
-        for index, (key, pods) in enumerate(with_checkpoints(pods_by_key.items()))
-    )
-
-
-def _victim_class(cluster: Cluster, index: int, key: _VictimKey, pods: list[int]) -> VictimClass:
-    """Build the class of the running pods that share `key`, listing the most recently started pod first."""
-    if len(pods) > 1:
-        pods = sorted(pods, key=lambda i: (cluster.pods[i].start, i), reverse=True)
-    first = cluster.pods[pods[0]]
-    return VictimClass(
-        index=index,
-        node=key.node,
-        pods=tuple(pods),
-        priority=first.priority,
-        min_preemptor_priority=min_preemptor_priority(cluster, first.index),
-        usage=cluster.usage[first.index],
-        terminating=first.terminating,
-        min_priority_to_violate_pdb=first.min_priority_to_violate_pdb,
-        pdb_indices=key.charged_pdbs,
-        unit=key.atomic_group,
-    )
-
-
-def _reserved_claims(state: State) -> dict[int, tuple[str, ...]]:
-    """Map each running pod to the ResourceClaims that are reserved for it and released when it leaves."""
-    claims_by_pod: dict[int, tuple[str, ...]] = {}
-    if state.claims is not None:
-        for key, consumers in state.claims.reserved.items():
-            for i in consumers:
-                if isinstance(i, int):
-                    claims_by_pod[i] = (*claims_by_pod.get(i, ()), key)
-    return claims_by_pod
+        for name in device_backed_resources(cluster, info.index):
+            pod_class.served_by_devices[cluster.resource_index[name]] = ~nodes_with_allocatable(cluster, name)
+        for limit_of in self._limit_functions:
+            if (limit := limit_of(self._problem, pod_class)) is not None:
+                limits = self._limits.lowered(limits, limit)
+                pod_class.mask, pod_class.limit = limits.mask, limits
+        return pod_class

@@ -133,8 +133,8 @@ class _FittingNodes:
     def of(self, requests: Sequence[int]) -> Bools:
         mask = self._has_slot
         for request, (amounts, ranks) in zip(requests, self._by_resource, strict=True):
-            if request > 0:
-                mask = mask & (ranks >= bisect_left(amounts, request))
+            if request > 0 and (min_rank := bisect_left(amounts, request)):
+                mask = mask & (ranks >= min_rank)
         return mask
 
 

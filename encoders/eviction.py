@@ -232,7 +232,7 @@ def violable_budgets(problem: Problem) -> Iterator[tuple[Budget, list[VictimClas
         for b in v.pdb_indices:
             covered.setdefault(b, []).append(v)
     for b, victims in covered.items():
-        if sum(v.size for v in victims) > problem.budgets[b].allowed:
+        if sum([len(v.pods) for v in victims]) > problem.budgets[b].allowed:
             yield problem.budgets[b], victims
 
 

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
 
 import numpy as np
 
@@ -38,11 +39,13 @@ T = TypeVar("T")
 _SELECT_WORK = 4
 _LABEL_CLASSES_PER_WORK = 8
 
+_INDEX = attrgetter("index")
+
 
 @with_released_names
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False)  # a frozen one takes several times as long to create
 class PodClass:
-    """Pending pods that are equivalent for every filter, score and objective.
+    """Pending pods that are equivalent for every filter, score and objective. Do not modify it.
 
     Attributes
     ----------
@@ -58,8 +61,7 @@ class PodClass:
         For each requested extended resource, by index, the nodes that provide it through DRA devices instead
         of through their allocatable resources (KEP-5004).
     limit : int array (N,)
-        An upper bound on its pods per node; 0 if `mask` is false. Classes may share this array and `mask`, so
-        neither may be modified.
+        An upper bound on its pods per node; 0 if `mask` is false. Classes may share all of their arrays.
     """
 
     index: int
@@ -89,9 +91,9 @@ class PodClass:
 
 
 @with_released_names
-@dataclass(frozen=True, eq=False, slots=True)
+@dataclass(eq=False, slots=True)
 class VictimClass:
-    """Evictable pods of one node with equal cost and usage.
+    """Evictable pods of one node with equal cost and usage. Do not modify it.
 
     Attributes
     ----------
@@ -130,6 +132,14 @@ class VictimClass:
     def size(self) -> int:
         """How many pods run in this class."""
         return len(self.pods)
+
+
+class VictimTable(NamedTuple):
+    """A representative pod, the node and the size of each of V victim classes; int64[V] each."""
+
+    pods: Ints
+    nodes: Ints
+    sizes: Ints
 
 
 def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]]:
@@ -244,21 +254,24 @@ class Problem:
         return np.asarray(self.cluster.allowed_pods - self.state.pod_count)
 
     @cached_property
+    def victim_table(self) -> VictimTable:
+        """The victim classes as arrays."""
+        victims = self.victims
+        columns = [v.pods[0] for v in victims], [v.node for v in victims], [len(v.pods) for v in victims]
+        return VictimTable(*np.array(columns, dtype=np.int64))
+
+    @cached_property
     def max_free(self) -> Ints:
         """Each node's free capacity once every possible victim has left, (R, N); may be negative."""
-        free = self.initial_free.copy()
-        if self.victims:
-            sizes = np.array([len(v.pods) for v in self.victims])
-            freed = np.array([v.usage for v in self.victims]) * sizes[:, None]
-            np.add.at(free.T, [v.node for v in self.victims], freed)
+        free, (pods, nodes, sizes) = self.initial_free.copy(), self.victim_table
+        np.add.at(free.T, nodes, self.cluster.usage[pods] * sizes[:, None])
         return free
 
     @cached_property
     def max_slots(self) -> Ints:
         """Pod slots of each node that are free once every possible victim has left, (N,)."""
         slots = self.initial_slots.copy()
-        for v in self.victims:
-            slots[v.node] += v.size
+        np.add.at(slots, self.victim_table.nodes, self.victim_table.sizes)
         return slots
 
     def classes_among(self, pods: Iterable[int]) -> list[PodClass]:
@@ -288,7 +301,8 @@ class Problem:
     @cached_property
     def fixed_pods(self) -> tuple[int, ...]:
         """Running pods that no plan evicts."""
-        return tuple(p for p in self.cluster.bound if p not in self.victim_of)
+        evictable = {p for v in self.victims for p in v.pods}
+        return tuple([p for p in self.cluster.bound if p not in evictable])
 
     def by_labels(self, matches: Callable[[int], bool]) -> Callable[[int], bool]:
         """Memoise a predicate on pods that depends only on their namespace and labels."""
@@ -370,17 +384,21 @@ class Problem:
         groups = self._by_label_class
         # A label class (`PodInfo.label_class`) holds the pods whose labels no selector can distinguish.
         label_classes = groups if among is None else self.cluster.matchers.select(namespaces, among)
-        selected = [groups[k] for k in label_classes if k in groups and ask(groups[k].pod)]
         fixed_nodes: list[int] = []  # the node of each matching pod that cannot be evicted
-        for group in selected:
-            fixed_nodes += group.running_nodes
-            if terminating:
-                fixed_nodes += group.terminating_nodes
-        victims = [v for group in selected for v in group.victims if terminating or not v.terminating]
-        classes = [c for group in selected for c in group.classes]
-        if len(selected) > 1:
-            victims.sort(key=lambda v: v.index)
-            classes.sort(key=lambda c: c.index)
+        victims: list[VictimClass] = []
+        classes: list[PodClass] = []
+        for label_class in label_classes:
+            if (group := groups.get(label_class)) is not None and ask(group.pod):
+                fixed_nodes += group.running_nodes
+                if terminating:
+                    fixed_nodes += group.terminating_nodes
+                victims += group.victims
+                classes += group.classes
+        if not terminating:
+            victims = [v for v in victims if not v.terminating]
+        if len(label_classes) > 1:
+            victims.sort(key=_INDEX)
+            classes.sort(key=_INDEX)
         checkpoint(_SELECT_WORK + len(label_classes) // _LABEL_CLASSES_PER_WORK)
         return Matching(
             fixed_nodes=np.array(fixed_nodes, dtype=np.int64),
@@ -395,19 +413,18 @@ class Problem:
         groups: dict[int, _LabelGroup] = {}
 
         def group_of(i: int) -> _LabelGroup:
-            label_class = pods[i].label_class
-            if label_class not in groups:
-                groups[label_class] = _LabelGroup(i)
-            return groups[label_class]
+            if (group := groups.get(label_class := pods[i].label_class)) is None:
+                group = groups[label_class] = _LabelGroup(i, [], [], [], [])
+            return group
 
         for p in self.fixed_pods:
             group = group_of(p)
             nodes = group.terminating_nodes if pods[p].terminating else group.running_nodes
             nodes.append(node_of[p])
         for v in self.victims:
-            group_of(v.pod).victims.append(v)
+            group_of(v.pods[0]).victims.append(v)
         for c in self.classes:
-            group_of(c.pod).classes.append(c)
+            group_of(c.pods[0]).classes.append(c)
         return groups
 
 
@@ -419,13 +436,13 @@ class _LabelGroup:
     """
 
     pod: int
-    running_nodes: list[int] = field(default_factory=list)
-    terminating_nodes: list[int] = field(default_factory=list)
-    victims: list[VictimClass] = field(default_factory=list)
-    classes: list[PodClass] = field(default_factory=list)
+    running_nodes: list[int]
+    terminating_nodes: list[int]
+    victims: list[VictimClass]
+    classes: list[PodClass]
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False)
 class Matching:
     """The pods that `Problem.select` finds: non-evictable pods, victim classes and pending classes.
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from ..index.caches import Dependency, cached
 from ..rules.eviction_limits import never_evict_mask
-from ..rules.queue_preemption import queue_class_of
+from ..rules.queue_preemption import pods_with_queue_class, queue_class_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -27,11 +27,6 @@ if TYPE_CHECKING:
 @cached(Dependency.PODS, any_queue=True)
 def _has_guards(cluster: "Cluster") -> bool:
     return any(info.min_priority_to_violate_pdb is not None for info in cluster.pods)
-
-
-@cached(Dependency.PODS, any_queue=True)
-def _has_queue_classes(cluster: "Cluster") -> bool:
-    return any(info.pod.spec.queueing for info in cluster.pods)
 
 
 def depends_on_terminating(cluster: "Cluster") -> bool:
@@ -66,7 +61,7 @@ def protected(
     protected_pods: set[int] = set()
     if never_evict is not None:
         protected_pods.update(j for j in lower if never_evict[j] and not state.terminating[j])
-    if _has_queue_classes(cluster):
+    if pods_with_queue_class(cluster):
         protected_pods.update(j for j in lower if queue_class_of(cluster, j))
     guarded = set(_guarded(cluster, state, lower, priority))
     used: dict[int, int] = {}

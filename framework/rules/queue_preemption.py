@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...models.kubernetes.queueing import UNQUEUED
+from ..index.caches import Dependency, cached
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -19,6 +20,13 @@ def queue_class_of(cluster: Cluster, i: int) -> str:
     info = cluster.pods[i]
     queueing = info.pod.spec.queueing
     return "" if queueing is None or info.terminating else queueing.victim_class
+
+
+@cached(Dependency.PODS, any_queue=True)
+def pods_with_queue_class(cluster: Cluster) -> list[int]:
+    """Return the pods that have a `queue_class_of`; shared."""
+    queued = (info.index for info in cluster.pods if info.pod.spec.queueing is not None)
+    return [i for i in queued if queue_class_of(cluster, i)]
 
 
 def may_evict(cluster: Cluster, pod: int, victim: int) -> bool:

@@ -36,6 +36,7 @@ SHARED_MODULES = {
     "skew_repair",
     "quota_rows",
     "terms",
+    "victim_classes",
 }
 
 ALLOWED_IMPORTS = {

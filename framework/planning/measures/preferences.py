@@ -47,18 +47,25 @@ def occupied_nodes(cluster: Cluster, state: State, pods: Sequence[int] | Ints) -
 @cached(Dependency.INPUT, any_queue=True)
 def occupying_pods(cluster: Cluster) -> Bools:
     """Return the pods that keep their node in use; bool[P]. A newly scheduled pod always does."""
+    return np.fromiter(map(occupancy_test(cluster), range(len(cluster.pods))), np.bool_, len(cluster.pods))
+
+
+def occupancy_test(cluster: Cluster) -> Callable[[int], bool]:
+    """Return a function that gives one entry of `occupying_pods`."""
     kinds = KindTable(cluster.snapshot.custom_resources)
     by_kind: dict[object, bool] = {}
-    occupying = np.ones(len(cluster.pods), dtype=np.bool_)
-    for info in cluster.pods:
-        if info.initial_node >= 0:
-            metadata = info.pod.metadata
-            owner = metadata.controller
-            key = owner and (owner.api_version, owner.kind), MIRROR in metadata.annotations, info.terminating
-            if key not in by_kind:
-                by_kind[key] = keeps_node_in_use(info.pod, kinds)
-            occupying[info.index] = by_kind[key]
-    return occupying
+
+    def is_occupying(i: int) -> bool:
+        if (info := cluster.pods[i]).initial_node < 0:
+            return True
+        metadata = info.pod.metadata
+        owner = metadata.controller
+        key = owner and (owner.api_version, owner.kind), MIRROR in metadata.annotations, info.terminating
+        if key not in by_kind:
+            by_kind[key] = keeps_node_in_use(info.pod, kinds)
+        return by_kind[key]
+
+    return is_occupying
 
 
 def squared_load(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
