@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 name = names.POD_TOPOLOGY_SPREAD
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False)
 class SpreadGroup:
     """The carriers of one constraint, with its domains and the pods that its selector matches.
 
@@ -211,15 +211,13 @@ def _collect_carriers(
     cluster = problem.cluster
     by_key: dict[tuple[object, ...], _Carriers] = {}
     for cls in problem.classes:
-        for constraint in constraints_of(cluster, cls.pod):
-            key = group_key(cluster, cls.pod, constraint)
-            if key not in by_key:
-                by_key[key] = _Carriers(constraint, eligible_nodes(cluster, cls.pod, constraint))
-            carriers = by_key[key]
+        for constraint in constraints_of(cluster, pod := cls.pods[0]):
+            if (carriers := by_key.get(key := group_key(cluster, pod, constraint))) is None:
+                carriers = by_key[key] = _Carriers(constraint, eligible_nodes(cluster, pod, constraint))
             if not carriers.classes or carriers.classes[-1] is not cls:  # a pod may repeat a constraint
                 carriers.classes.append(cls)
-            # This is false for an empty selector, for which upstream counts no bound pod.
-            if spread_matches(cluster, constraint, cls.pod, cls.pod):
+            # Upstream counts no bound pod for an empty selector.
+            if constraint.self_match and constraint.selector and not constraint.selector.is_empty:
                 carriers.self_matching_indices.add(cls.index)
     return list(by_key.values())
 

@@ -139,13 +139,7 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     selectors of the pod's services and its controller; if that selector is empty, there are none.
     """
     info = cluster.pods[i]
-    args = _args_by_profile(cluster).get(info.scheduler)
-    if args is None:
-        return ()
-    constraints, selector = info.pod.spec.topology_spread_constraints, None
-    if not constraints and not info.default_selector.is_empty:
-        constraints = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
-        selector = info.default_selector
+    constraints, selector = _as_written(cluster, i)
     return tuple(
         [
             parse_constraint(c, index, info.pod, cluster.gates, selector, info.fallback_criteria_met)
@@ -154,11 +148,28 @@ def constraints_of(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     )
 
 
+def _as_written(
+    cluster: "Cluster", i: int
+) -> tuple[tuple[TopologySpreadConstraint, ...], CompiledSelector | None]:
+    """Return the constraints that apply to pod i, and their selector if they are defaults."""
+    info = cluster.pods[i]
+    if (args := _args_by_profile(cluster).get(info.scheduler)) is None:
+        return (), None
+    if (own := info.pod.spec.topology_spread_constraints) or info.default_selector.is_empty:
+        return own, None
+    defaults = _SYSTEM_DEFAULTS if args.defaulting_type == "System" else args.default_constraints
+    return defaults, info.default_selector
+
+
+@cached(Dependency.NODES, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def hard_constraints(cluster: "Cluster", i: int) -> tuple[SpreadConstraint, ...]:
     """Return the constraints that keep pod i from nodes: DoNotSchedule and not fallen back.
 
     Empty if the pod's profile does not filter with PodTopologySpread.
     """
+    written, _ = _as_written(cluster, i)
+    if HARD not in [c.when_unsatisfiable for c in written]:  # this is much faster than parsing them
+        return ()
     hard = [c for c in constraints_of(cluster, i) if c.is_hard]
     return tuple(hard) if hard and cluster.profile(i).filters(names.POD_TOPOLOGY_SPREAD) else ()
 

@@ -40,11 +40,13 @@ def victim_priorities(cluster: Cluster) -> dict[int, list[int]]:
     """
     levels = cluster.levels
     pairs = {(charged_level(levels, priority), priority) for priority in cluster.priorities}
-    pairs |= {
-        (charged_level(levels, info.priority, info.min_priority_to_violate_pdb), info.priority)
-        for info in cluster.pods
-        if info.min_priority_to_violate_pdb is not None and charged_budgets(cluster, info.index)
-    }
+    guarded: set[tuple[int, int]] = set()  # the priorities and guards of the pods with a budget
+    for info in cluster.pods:
+        if (guard := info.min_priority_to_violate_pdb) is None or (info.priority, guard) in guarded:
+            continue
+        if charged_budgets(cluster, info.index):
+            guarded.add((info.priority, guard))
+    pairs |= {(charged_level(levels, priority, guard), priority) for priority, guard in guarded}
     return {
         level: sorted((priority for charged, priority in pairs if charged == level), reverse=True)
         for level in levels

@@ -20,6 +20,7 @@ import numpy as np
 from ...encoders.volume_binding import open_claims
 from ...framework.definitions import names
 from ...framework.volumes.attachments import UNLIMITED, attachments_of
+from ...framework.volumes.pod_volumes import uses_of, with_volumes
 from ...framework.volumes.provisioning import provisioning_verdicts
 from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_volumes_of
 from ...models.checkpoints import with_checkpoints
@@ -59,8 +60,8 @@ class _Dimension(NamedTuple):
     """One dimension: its free capacity by node, demand by pod class and release by victim class."""
 
     free: Ints
-    demand: Sequence[int]
-    release: Sequence[int]
+    demand: Sequence[int] | Ints
+    release: Sequence[int] | Ints
 
 
 def capacities_of(problem: Problem) -> Capacities:
@@ -73,7 +74,7 @@ def _build(problem: Problem) -> Capacities:
     dimensions = [*_resources(problem), *_attachments(problem), *_static_volumes(problem)]
     if problem.devices is not None:
         dimensions += _devices(problem, problem.devices, uncounted)
-    sizes = [cls.size for cls in problem.classes]
+    sizes = np.array([cls.size for cls in problem.classes], dtype=np.int64)
     totals = [int(np.dot(sizes, dimension.demand)) for dimension in dimensions]
     # Keep only the dimensions that can be exceeded, each with the total demand of all pending pods.
     tight = [
@@ -93,17 +94,22 @@ def _build(problem: Problem) -> Capacities:
 
 def _resources(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each resource, and one for the number of pods that a node may run."""
-    usage = problem.cluster.usage[[v.pod for v in problem.victims]]
+    usage = problem.cluster.usage[problem.victim_table.pods]
     requests = np.array([c.request for c in problem.classes]).reshape(-1, usage.shape[1])
     for k, cls in enumerate(problem.classes):
         # An extended resource that devices can serve need not come from the node's allocatable amount.
         for r, nodes in cls.served_by_devices.items():
             requests[k, r] *= not nodes.any()
     for r, free in enumerate(problem.initial_free):
-        yield _Dimension(free, requests[:, r].tolist(), usage[:, r].tolist())
+        yield _Dimension(free, requests[:, r], usage[:, r])
     yield _Dimension(
         problem.initial_slots, [int(c.checks_resources) for c in problem.classes], [1] * len(problem.victims)
     )
+
+
+def _classes_with_volumes(problem: Problem) -> list[PodClass]:
+    pods = uses_of(problem.cluster).pods
+    return [cls for cls in problem.classes if cls.pods[0] in pods]
 
 
 def _attachments(problem: Problem) -> Iterator[_Dimension]:
@@ -111,9 +117,11 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
     if problem.state.volumes is None:
         return
     attachments = attachments_of(problem.cluster)
+    has_volumes, victims = with_volumes(problem.cluster), problem.victim_table.pods
+    classes = problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, _classes_with_volumes(problem))
     for driver, limits in attachments.limits.items():
         demand = [0] * len(problem.classes)
-        for cls in with_checkpoints(problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, problem.classes)):
+        for cls in with_checkpoints(classes):
             for own_driver, plugin, count in attachments.exclusive_and_shared(cls.pod).exclusive:
                 # Volumes of an in-tree plugin count only on migrated nodes. Omitting them keeps the row
                 # valid.
@@ -121,9 +129,10 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
                     demand[cls.index] += count
         if any(demand):
             free = np.where(limits == UNLIMITED, 2**62, limits - problem.state.volumes.counts[driver])
-            release = [
-                sum(a.driver == driver for a in attachments.limited_volumes(v.pod)) for v in problem.victims
-            ]
+            release = [0] * len(victims)
+            for k in has_volumes[victims].nonzero()[0].tolist():
+                for volume in attachments.limited_volumes(victims.item(k)):
+                    release[k] += volume.driver == driver
             yield _Dimension(free, demand, release)
 
 
@@ -131,7 +140,7 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each set of PersistentVolumes that claims without dynamic provisioning match."""
     cluster = problem.cluster
     claims: dict[VolumeRequirements, Counter[int]] = {}
-    for cls in with_checkpoints(problem.classes):
+    for cls in with_checkpoints(_classes_with_volumes(problem)):
         for claim in open_claims(problem, cls):
             # A verdict is nonzero on the nodes where no volume can be provisioned.
             if not claim.shared and provisioning_verdicts(cluster, claim.requirements).all():
@@ -202,7 +211,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 )
             min_devices = min(alternative.count for alternative in alternatives)
             demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min_devices
-    victim_of = {pod: v for v in problem.victims for pod in v.pods}
+    victim_of = problem.victim_of
     for device_set, counts in demand_by_devices.items():
         if any(k in shared_kinds for _, k in device_set):
             uncounted.update(counts)

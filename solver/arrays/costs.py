@@ -12,7 +12,7 @@ the lowest priority that may violate its PDB (KEP-4664).
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ...encoders.eviction import violable_budgets
@@ -25,7 +25,7 @@ from ..plans.trivial_bounds import trivial_bound
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ...encoders.problem import Problem, VictimClass
+    from ...encoders.problem import Problem
     from ...encoders.quota_rows import QuotaRow
 
 FORBIDDEN_TIER: Final = 0
@@ -115,12 +115,15 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     position = {name: t for t, name in enumerate(names, start=1)}
     absence = _unscheduled_costs(problem, position)
     level_of = cache(problem.charged_level)
-    absence += [_eviction_cost(v, level_of, position) for v in problem.victims]
+    eviction_cost = cache(partial(_eviction_cost, level_of, position))
+    violation_cost = cache(partial(_violation_cost, level_of, position))
+    # A victim that is already terminating costs nothing.
+    absence += [() if v.terminating else eviction_cost(v.priority) for v in problem.victims]
     violation: dict[int, Cost] = {}
     budgets = []
     for budget, victims in with_checkpoints(violable_budgets(problem)):
         for v in victims:
-            if cost := _violation_cost(v, absence[offset + v.index], level_of, position):
+            if cost := violation_cost(v.priority, v.min_priority_to_violate_pdb):
                 violation[offset + v.index] = cost
         classes = [offset + v.index for v in victims]
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
@@ -165,27 +168,25 @@ def _unscheduled_costs(problem: Problem, position: Mapping[str, int]) -> list[Co
     ]
 
 
-def _eviction_cost(victim: VictimClass, level_of: _LevelOf, position: Mapping[str, int]) -> Cost:
-    """Return the cost of one eviction within the PDBs. A victim that is already terminating costs nothing."""
-    level = level_of(victim.priority, None)
-    if victim.terminating or level is None:
-        return ()
-    return ((position[tiers.evicted(level, victim.priority)], 1),)
+def _eviction_cost(level_of: _LevelOf, position: Mapping[str, int], priority: int) -> Cost:
+    """Return the cost of one eviction within the PDBs."""
+    level = level_of(priority, None)
+    return () if level is None else ((position[tiers.evicted(level, priority)], 1),)
 
 
 def _violation_cost(
-    victim: VictimClass, eviction_cost: Cost, level_of: _LevelOf, position: Mapping[str, int]
+    level_of: _LevelOf, position: Mapping[str, int], priority: int, guard: int | None
 ) -> Cost:
     """Return the additional cost if an eviction violates a PDB; empty if it never may."""
-    level = level_of(victim.priority, victim.min_priority_to_violate_pdb)
+    level = level_of(priority, guard)
     if level is None:
         return ()
     violation = (position[tiers.violations(level)], 1)
-    if level == level_of(victim.priority, None):
+    if level == level_of(priority, None):
         return (violation,)
     # A violation moves the eviction of a guarded victim to the level of its guard.
-    old_tier, _ = eviction_cost[0]
-    return violation, (position[tiers.evicted(level, victim.priority)], 1), (old_tier, -1)
+    [(old_tier, _)] = _eviction_cost(level_of, position, priority)
+    return violation, (position[tiers.evicted(level, priority)], 1), (old_tier, -1)
 
 
 def _gang_tiers(problem: Problem, position: Mapping[str, int]) -> list[tuple[int, list[int], int]]:

@@ -13,7 +13,8 @@ from collections import defaultdict
 from dataclasses import dataclass
 from enum import IntEnum
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from itertools import compress
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -37,6 +38,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Matching, PodClass, Problem, VictimClass
     from ...framework.definitions.arrays import Ints
     from ...framework.index.affinity import AffinityTerm
+    from ...framework.index.podinfo import PodInfo
     from ...framework.rules.spread import SpreadConstraint
 
 CLUSTER_KEY, NODE_KEY = range(2)
@@ -64,9 +66,9 @@ class Rule(IntEnum):
     """A preference: it costs once if all matching pods are in one domain."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class DomainCounter:
-    """One constraint between pods.
+    """One constraint between pods. Do not modify it.
 
     Attributes
     ----------
@@ -141,12 +143,33 @@ def build_counters(problem: Problem, keys: TopologyKeys) -> list[DomainCounter]:
     return [*builder.anti_affinity(), *builder.host_ports(), *builder.spread(), *builder.affinity()]
 
 
+class _Pods(NamedTuple):
+    """Some pending classes, victim classes and fixed pods."""
+
+    classes: list[PodClass]
+    victims: list[VictimClass]
+    fixed: list[int]
+
+
 class _CounterBuilder:
     """Builds the counters of a round; each public method yields those of one kind of constraint."""
 
     def __init__(self, problem: Problem, keys: TopologyKeys) -> None:
         self._problem, self._cluster, self._keys = problem, problem.cluster, keys
         self._label_keys: dict[str, int] = {}
+        self._class_pods = np.array([c.pods[0] for c in problem.classes], dtype=np.int64)
+        self._fixed_pods = np.array(problem.fixed_pods, dtype=np.int64)
+
+    def _pods_with(self, field: Callable[[PodInfo], object]) -> _Pods:
+        """Return the pods that have something which all pods of a count class share."""
+        problem, cluster = self._problem, self._cluster
+        by_count_class = [bool(field(cluster.pods[i])) for i in cluster.count_class_representatives]
+        has_field = np.array(by_count_class, dtype=np.bool_)[cluster.count_class_of]
+        return _Pods(
+            list(compress(problem.classes, has_field[self._class_pods].tolist())),
+            list(compress(problem.victims, has_field[problem.victim_table.pods].tolist())),
+            self._fixed_pods[has_field[self._fixed_pods]].tolist(),
+        )
 
     def _key(self, label: str) -> int:
         if label not in self._label_keys:
@@ -170,22 +193,19 @@ class _CounterBuilder:
 
         A pending carrier avoids all matching pods, and a matching pending pod avoids the running carriers.
         """
-        problem, cluster, filtered = (
-            self._problem,
-            self._cluster,
-            self._classes_checked_by(names.INTER_POD_AFFINITY),
-        )
+        cluster, filtered = self._cluster, self._classes_checked_by(names.INTER_POD_AFFINITY)
         # The carriers of each term: pending classes, victim classes, and the nodes of pods that stay.
         pending: dict[AffinityTerm, list[int]] = defaultdict(list)
         victims: dict[AffinityTerm, list[VictimClass]] = defaultdict(list)
         fixed: dict[AffinityTerm, list[int]] = defaultdict(list)
-        for cls in problem.classes:
+        with_term = self._pods_with(lambda info: info.terms.required_anti_affinity)
+        for cls in with_term.classes:
             for term in dict.fromkeys(required_anti_affinity(cluster, cls.pod)):
                 pending[term].append(cls.index)
-        for victim in problem.victims:
+        for victim in with_term.victims:
             for term in dict.fromkeys(required_anti_affinity(cluster, victim.pod)):
                 victims[term].append(victim)
-        for pod in problem.fixed_pods:
+        for pod in with_term.fixed:
             for term in required_anti_affinity(cluster, pod):
                 fixed[term].append(cluster.pods[pod].initial_node)
         for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
@@ -256,15 +276,18 @@ class _CounterBuilder:
             self._cluster.pods,
             self._classes_checked_by(names.NODE_PORTS),
         )
-        if not any(pods[c.pod].ports for c in problem.classes):
+        with_ports = self._pods_with(lambda info: info.ports)
+        if not with_ports.classes:
             return
         # By port: the pod and victim classes that use it, and the nodes on which fixed pods do.
         users: dict[HostPort, list[int]] = defaultdict(list)
         fixed: dict[HostPort, list[int]] = defaultdict(list)
-        for k, pod in enumerate((*(c.pod for c in problem.classes), *(v.pod for v in problem.victims))):
+        numbers = self._class_numbers(with_ports.classes, with_ports.victims)
+        representatives = *(c.pod for c in with_ports.classes), *(v.pod for v in with_ports.victims)
+        for k, pod in zip(numbers, representatives, strict=True):
             for port in sorted(pods[pod].ports):
                 users[port].append(k)
-        for pod in problem.fixed_pods:
+        for pod in with_ports.fixed:
             for port in pods[pod].ports:
                 fixed[port].append(pods[pod].initial_node)
         by_number: dict[int, list[HostPort]] = defaultdict(list)
@@ -290,8 +313,8 @@ class _CounterBuilder:
                     key = key_by_scope[scope] = self._keys.number(
                         np.where(group.eligible, group.domain_of, -1)
                     )
-                pods = len(matched.fixed_nodes) + sum([c.size for c in matched.classes])
-                pods += sum([v.size for v in matched.victims])
+                pods = len(matched.fixed_nodes) + sum([len(c.pods) for c in matched.classes])
+                pods += sum([len(v.pods) for v in matched.victims])
                 # With fewer pods than domains, some domain stays empty and the minimum is zero.
                 from_zero = group.minimum_is_zero or pods < self._keys.sizes[key]
                 yield DomainCounter(
@@ -318,9 +341,9 @@ class _CounterBuilder:
         """
         problem, cluster = self._problem, self._cluster
         by_terms: dict[tuple[AffinityTerm, ...], list[PodClass]] = defaultdict(list)
-        for cls in problem.classes_filtered_by(names.INTER_POD_AFFINITY, problem.classes):
-            if terms := required_affinity(cluster, cls.pod):
-                by_terms[terms].append(cls)
+        with_terms = self._pods_with(lambda info: info.terms.required_affinity)
+        for cls in problem.classes_filtered_by(names.INTER_POD_AFFINITY, with_terms.classes):
+            by_terms[required_affinity(cluster, cls.pod)].append(cls)
         for terms, classes in by_terms.items():
             matched = self._select(partial(matches_all, cluster, terms), terms[0])
             carriers = self._class_numbers(classes)

@@ -140,10 +140,9 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
     """Build the model of a problem whose amounts fit in 64 bits, optionally without groups and shares."""
     capacities = capacities_of(problem)
     shares = build_shares(problem) if groups_and_shares else no_shares(problem)
-    size = np.array([*(c.size for c in problem.classes), *(v.size for v in problem.victims)], dtype=np.int64)
-    victim_node = np.array(
-        [*[OUT] * len(problem.classes), *(v.node for v in problem.victims)], dtype=np.int64
-    )
+    victims = problem.victim_table
+    size = np.concatenate((np.array([c.size for c in problem.classes], dtype=np.int64), victims.sizes))
+    victim_node = np.concatenate((np.full(len(problem.classes), OUT), victims.nodes))
     demand = np.vstack((capacities.demand, capacities.release))
     free = capacities.free.T  # by node and dimension
     if shares.cards:  # add a dimension with the total over a node's cards

@@ -25,7 +25,7 @@ from ...models.checkpoints import with_checkpoints
 from .capacities import capacities_of, device_requests
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Mapping
+    from collections.abc import Iterator, Mapping
 
     from ...encoders.device_problem import DeviceKind, DeviceProblem
     from ...encoders.problem import Problem
@@ -141,7 +141,8 @@ def _requests(
     problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]], capacity: str
 ) -> Iterator[tuple[int, tuple[Alternative, Fraction]]]:
     """Yield each supported class with its request and the size of its share."""
-    sizes: dict[tuple[Hashable, int], Fraction | None] = {}
+    # For each claim specification: the number of its size on each node or -1, and the numbers of the sizes.
+    sizes: dict[int, tuple[Ints, dict[Fraction | None, int]]] = {}
     # `capacities_of` describes the requests for exclusive, node-local devices. It lists a class as
     # `uncounted` if it may use other devices, such as cards, or if a request is not *plain*. A plain request
     # asks for a fixed number of devices, without admin access, in a claim that no other pod uses. Of these
@@ -154,11 +155,12 @@ def _requests(
             continue
         [claim], [[request]] = devices.private_claims[cls.pod], requests
         spec = devices.spec(claim)
-        nodes = np.flatnonzero(cls.mask).tolist()
-        for node in with_checkpoints(nodes):
-            if (spec.number, node) not in sizes:
-                sizes[spec.number, node] = _share_size(devices, request, node, cards.get(node, []), capacity)
-        distinct = {sizes[spec.number, node] for node in nodes}
+        numbers, known = sizes.setdefault(spec.number, (np.full(len(cls.mask), -1), {}))
+        for node in with_checkpoints(np.flatnonzero(cls.mask & (numbers < 0)).tolist()):
+            size = _share_size(devices, request, node, cards.get(node, []), capacity)
+            numbers[node] = known.setdefault(size, len(known))
+        used = set(numbers[cls.mask].tolist())
+        distinct = {size for size, number in known.items() if number in used}
         if capacity and distinct:
             distinct = {min(size or Fraction(0) for size in distinct)}
         size = distinct.pop() if len(distinct) == 1 else None  # it must be known, and equal on all nodes
@@ -179,13 +181,14 @@ def _share_size(
         return min(((request.consumption(d) or {}).get(capacity, Fraction(0)) for d in usable), default=None)
     if {device.number for device in usable} != {device.number for device in cards}:
         return None
-    amounts = {amount for device in usable for amount in (request.consumption(device) or {}).values()}
+    unlike = {device.capacity_class: device for device in usable}.values()
+    amounts = {amount for device in unlike for amount in (request.consumption(device) or {}).values()}
     return amounts.pop() if len(amounts) == 1 else None
 
 
 def _occupancy(
     problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]], capacity: str
-) -> tuple[dict[tuple[int, int], Fraction], dict[tuple[int, int], Fraction]]:
+) -> tuple[dict[tuple[int, int], Fraction | int], dict[tuple[int, int], Fraction | int]]:
     """Return the free capacity by node and card, and the releases by victim class and card.
 
     Both may be overestimates: a claim without a running consumer on the node counts as deallocated, and
@@ -200,25 +203,27 @@ def _occupancy(
             [total] = (
                 c for name, c in capacities(device.spec, device.id.driver).items() if capacity in ("", name)
             )
-            position[device.identity], free[node, bit] = (node, bit), total.value
-    victim_of = {pod: v.index for v in problem.victims for pod in v.pods}
-    pods = problem.cluster.pods
-    released: dict[tuple[int, int], Fraction] = {}
+            position[device.identity], free[node, bit] = (node, bit), _simplest(total.value)
+    victim_of, pods = problem.victim_of, problem.cluster.pods
+    released: dict[tuple[int, int], Fraction | int] = {}
     for key, allocation in with_checkpoints(devices.claims.allocations.items()):
-        consumers = [i for i in devices.claims.reserved.get(key, ()) if isinstance(i, int)]
         for result in allocation.results:
             node, bit = position.get(devices.index.inventory.identify(result.id), (-1, -1))
             if node < 0:  # the device is not a card
                 continue
-            holders = [i for i in consumers if pods[i].initial_node == node]
+            consumers = devices.claims.reserved.get(key, ())
+            holders = [i for i in consumers if isinstance(i, int) and pods[i].initial_node == node]
             if holders and not result.admin:
-                amount = sum(
-                    (amount for name, amount in result.consumed if capacity in ("", name)), Fraction(0)
-                )
+                amount = sum([_simplest(each) for name, each in result.consumed if capacity in ("", name)])
                 free[node, bit] -= amount
                 if all(i in victim_of for i in holders):
                     # All holders must leave to free the share, so crediting any one of them is a relaxation.
                     # `min` only makes the choice deterministic.
-                    slot = victim_of[min(holders)], bit
+                    slot = victim_of[min(holders)].index, bit
                     released[slot] = released.get(slot, 0) + amount
     return free, released
+
+
+def _simplest(amount: Fraction) -> Fraction | int:
+    """Return a whole amount as an integer, with which arithmetic is many times faster."""
+    return amount.numerator if amount.denominator == 1 else amount
