@@ -115,23 +115,27 @@ class NodeVolumeLimits(FilterPlugin):
         """Return every node's verdict."""
         assert state.volumes is not None
         attachments = attachments_of(self.cluster)
-        new: dict[str, Ints] = {}  # by driver, the number of volumes that the pod adds to each node
+        new: dict[str, Ints | int] = {}  # by driver, the number of volumes that the pod adds to each node
         for driver, plugin, count in data.volumes.exclusive:
-            new[driver] = new.get(driver, 0) + count * attachments.nodes_that_count(plugin)
+            new[driver] = new.get(driver, 0) + (
+                count * attachments.nodes_that_count(plugin) if plugin else count
+            )
         for volume in data.volumes.shared:
             is_new = attachments.nodes_that_count(volume.plugin).copy()
             is_new[list(state.volumes.attached.get(volume.identity, ()))] = False  # a pod there uses it
             new[volume.driver] = new.get(volume.driver, 0) + is_new.astype(np.int64)
         full = np.zeros(self.cluster.n_nodes, dtype=np.bool_)
         for driver, added in new.items():
-            full |= (added > 0) & (added > attachments.limits[driver] - state.volumes.counts[driver])
-        verdicts = full.astype(np.uint8)
-        verdicts[self._lacks_driver(data.volumes)] = _ABSENT
+            exceeds = attachments.limits[driver] - state.volumes.counts[driver] < added
+            full |= exceeds if isinstance(added, int) else exceeds & (added > 0)
+        verdicts = full.view(np.uint8)
+        if attachments.absent:
+            verdicts[self._lacks_driver(data.volumes)] = _ABSENT
         return verdicts
 
     def possible_nodes(self, i: int) -> "Bools | None":
         """Return the nodes on which every driver is installed that must be; None for all."""
-        if uses_of(self.cluster).of(i) is NOTHING:
+        if uses_of(self.cluster).of(i) is NOTHING or not attachments_of(self.cluster).absent:
             return None
         absent = self._lacks_driver(attachments_of(self.cluster).exclusive_and_shared(i))
         return ~absent if absent.any() else None
@@ -201,7 +205,7 @@ class NodeVolumeLimits(FilterPlugin):
         # The sum is exact on nodes that have the driver, and no running or nominated irregular volume.
         regular = ~self._lacks_driver(data.volumes)
         regular[nominee_nodes[has_irregular[nominees]]] = False
-        hosts = state.node_of[has_irregular]
+        hosts = state.node_of[_irregular_pods(cluster)]
         regular[hosts[hosts >= 0]] = False
         driver, _, _ = data.volumes.exclusive[0]
         usage = n_exclusive_by_driver[driver]
@@ -334,6 +338,11 @@ class NodeVolumeLimits(FilterPlugin):
     def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
         """Return the reason: the node is full, or a driver is missing."""
         return (REASON,) if verdict == _FULL else (ABSENT.format(driver=fork.absent[0]),)
+
+
+@cached(Dependency.STRUCTURE, any_queue=True)
+def _irregular_pods(cluster: "Cluster") -> "Ints":
+    return attachments_of(cluster).volume_kinds.has_irregular.nonzero()[0]
 
 
 @cached(Dependency.PODS, any_queue=True)

@@ -116,6 +116,7 @@ class Attachments:
         self._counting_nodes: dict[str, Bools] = {}
         self._n_users: Counter[tuple[str, str]] | None = None
         self._limited_by_pod: dict[int, tuple[Attached, ...]] = {}
+        self._split_by_pod: dict[int, PodAttachments] = {}
 
     def _read_limits(self) -> dict[str, Ints]:
         """Return the limits of each driver for which some CSINode states one."""
@@ -225,15 +226,22 @@ class Attachments:
 
     def exclusive_and_shared(self, i: int) -> PodAttachments:
         """Return `limited_volumes`, split into the pod's exclusive volumes and its shared ones."""
-        volumes = self.limited_volumes(i)
-        exclusive = Counter((volume.driver, volume.plugin) for volume in volumes if self.is_exclusive(volume))
-        return PodAttachments(
-            tuple((driver, plugin, count) for (driver, plugin), count in exclusive.items()),
-            tuple(volume for volume in volumes if not self.is_exclusive(volume)),
-        )
+        if (split := self._split_by_pod.get(i)) is None:
+            counts: dict[tuple[str, str], int] = {}
+            shared = []
+            for volume in self.limited_volumes(i):
+                if self.is_exclusive(volume):
+                    counts[volume.driver, volume.plugin] = counts.get((volume.driver, volume.plugin), 0) + 1
+                else:
+                    shared.append(volume)
+            exclusive = tuple([(driver, plugin, count) for (driver, plugin), count in counts.items()])
+            split = self._split_by_pod[i] = PodAttachments(exclusive, tuple(shared))
+        return split
 
     def missing_drivers(self, pod_volumes: PodAttachments, n: int) -> list[str]:
         """Return the sorted drivers that these volumes require but that node n lacks."""
+        if not self.absent:
+            return []
         plugins = {(driver, plugin) for driver, plugin, _ in pod_volumes.exclusive}
         plugins |= {(volume.driver, volume.plugin) for volume in pod_volumes.shared}
         missing = {d for d, p in plugins if d in self.absent and self.absent[d][n] and self.counts_on(p, n)}

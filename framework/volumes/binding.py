@@ -75,7 +75,9 @@ class Binder:
     def __init__(self, cluster: "Cluster") -> None:
         self._cluster = cluster
         self._claims = claims_of(cluster)
+        self._nothing_assumed = AssumedBindings(cluster)
         self._volumes = unbound_volumes_of(cluster)
+        self._all_nodes = np.ones(cluster.n_nodes, dtype=np.bool_)
 
     def request_for(self, claims: PodClaims, assumed: AssumedBindings) -> BindingRequest:
         """Evaluate a pod's claims, given the round's bindings so far."""
@@ -109,6 +111,8 @@ class Binder:
 
     def verdicts(self, request: BindingRequest) -> NDArray[np.uint8]:
         """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
+        if not (request.pinned or request.unmatched):
+            return request.bound_verdicts
         n_nodes = self._cluster.n_nodes
         failures: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         # Start from the verdicts if every claim had to be provisioned, where the first failure counts. Then
@@ -117,9 +121,7 @@ class Binder:
             *(claim.requirements for claim in request.pinned),
             *(claim.requirements for claim, _ in request.unmatched),
         ):
-            failures = np.where(
-                failures == 0, provisioning_verdicts(self._cluster, requirements), failures
-            ).astype(np.uint8)
+            failures += provisioning_verdicts(self._cluster, requirements) * (failures == 0)
         nodes_with_volume = [
             self._nodes_with_volume(claim, free_volumes) for claim, free_volumes in request.unmatched
         ]
@@ -130,7 +132,7 @@ class Binder:
                 failures[request.node], _ = self._bind(request, request.node)
             failures[~selected] = NO_VOLUME
         elif len(nodes_with_volume) == 1:  # a single claim has no competitor for its volume
-            failures[nodes_with_volume[0]] = 0
+            failures *= ~nodes_with_volume[0]
         elif nodes_with_volume:
             for n in np.flatnonzero((failures != 0) & np.logical_or.reduce(nodes_with_volume)).tolist():
                 failures[n], _ = self._bind(request, n)
@@ -138,8 +140,10 @@ class Binder:
 
     def verdict(self, request: BindingRequest, n: int) -> int:
         """Return one node's verdict."""
-        unbound_verdict, _ = self._bind_unless_pinned_elsewhere(request, n)
-        return int(request.bound_verdicts[n]) | unbound_verdict
+        verdict: int = request.bound_verdicts.item(n)
+        if request.pinned or request.unmatched:
+            verdict |= self._bind_unless_pinned_elsewhere(request, n)[0]
+        return verdict
 
     def bindings(self, request: BindingRequest, n: int) -> Bindings:
         """Return the bindings made by placing the pod on node n; none if the node is infeasible."""
@@ -157,7 +161,7 @@ class Binder:
                     selected[claim.selected] = True
                 mask = mask & provisionable & selected
                 continue
-            free_volumes = FreeVolumes(self._volumes, claim.requirements, {})
+            free_volumes = self._nothing_assumed.free_volumes(claim.requirements)
             mask = mask & (provisionable | self._nodes_with_volume(claim, free_volumes))
         return mask
 
@@ -169,14 +173,14 @@ class Binder:
 
     def _bound_verdicts(self, bound: Sequence[int], assumed_volumes: Sequence[int] = ()) -> NDArray[np.uint8]:
         """Filter every node by the bound and assumed volumes; the first failing volume gives the verdict."""
-        verdicts = np.zeros(self._cluster.n_nodes, dtype=np.uint8)
-        masks = [None if v == MISSING else self._claims.accessible_nodes(v) for v in bound]
-        for accessible in (*masks, *(self._claims.storage.nodes_of(v) for v in assumed_volumes)):
-            failure = (
-                np.uint8(VOLUME_MISSING) if accessible is None else np.where(accessible, 0, INACCESSIBLE)
-            )
-            verdicts = np.where(verdicts == 0, failure, verdicts).astype(np.uint8)
-        return verdicts
+        passes = self._all_nodes
+        for v in bound:
+            if v == MISSING:
+                return np.where(passes, VOLUME_MISSING, INACCESSIBLE).astype(np.uint8)
+            passes = passes & self._claims.accessible_nodes(v)
+        for v in assumed_volumes:
+            passes = passes & self._claims.storage.nodes_of(v)
+        return (~passes).view(np.uint8)  # `INACCESSIBLE` is 1
 
     def _bind_unless_pinned_elsewhere(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:
         """Return the verdict and the bindings of the unbound claims on any node n."""

@@ -37,7 +37,7 @@ class VolumeState:
     __slots__ = (
         "_bindings_of",
         "_cluster",
-        "_shares_attached",
+        "_own_entries",
         "assumed",
         "attached",
         "counts",
@@ -50,7 +50,7 @@ class VolumeState:
         self.users: dict[str, int] = {}
         self.disks: dict[int, int] = {}
         self.attached: dict[tuple[str, str], dict[int, int]] = {}
-        self._shares_attached = False  # with a copy
+        self._own_entries: set[tuple[str, str]] | None = set()  # None while a copy shares all of `attached`
         attachments = attachments_of(cluster)
         self.counts: dict[str, Ints] = {
             driver: attachments.already_held(driver) for driver in attachments.limits
@@ -121,8 +121,8 @@ class VolumeState:
         other = type(self)(self._cluster)
         other.users = dict(self.users)
         other.disks = dict(self.disks)
-        other.attached = self.attached  # the largest table, which `_own_attached` copies if it must
-        other._shares_attached = self._shares_attached = True  # noqa: SLF001
+        other.attached = self.attached  # the largest table, which `_own_users` copies if it must
+        other._own_entries = self._own_entries = None  # noqa: SLF001
         other.counts = {driver: counts.copy() for driver, counts in self.counts.items()}
         other.assumed = self.assumed.copy()
         other._bindings_of = dict(self._bindings_of)  # noqa: SLF001 (another of this class)
@@ -167,18 +167,20 @@ class VolumeState:
         assumed.provisioning_node_by_claim.update(dict.fromkeys(applied.provisioned, n))
         self._bindings_of[i] = applied
 
-    def _own_attached(self) -> dict[tuple[str, str], dict[int, int]]:
-        """Return `attached` for a change."""
-        if self._shares_attached:
-            self.attached = {key: dict(nodes) for key, nodes in self.attached.items()}
-            self._shares_attached = False
-        return self.attached
+    def _own_users(self, volume: Attached) -> dict[int, int]:
+        """Return a volume's entry of `attached` for a change. Copies share it until then."""
+        if self._own_entries is None:
+            self.attached, self._own_entries = self.attached.copy(), set()
+        if (identity := volume.identity) not in self._own_entries:
+            self._own_entries.add(identity)
+            self.attached[identity] = dict(self.attached.get(identity, ()))
+        return self.attached[identity]
 
     def _attach(self, volume: Attached, n: int) -> None:
         attachments = attachments_of(self._cluster)
         if not attachments.counts_on(volume.plugin, n):
             return
-        nodes = self._own_attached().setdefault(volume.identity, {})
+        nodes = self._own_users(volume)
         nodes[n] = nodes.get(n, 0) + 1
         if nodes[n] == 1 and not attachments.has_attachment_on(volume, n):
             self.counts[volume.driver][n] += 1
@@ -187,7 +189,7 @@ class VolumeState:
         attachments = attachments_of(self._cluster)
         if not attachments.counts_on(volume.plugin, n):
             return
-        nodes = self._own_attached()[volume.identity]
+        nodes = self._own_users(volume)
         nodes[n] -= 1
         if not nodes[n]:
             del nodes[n]

@@ -174,3 +174,17 @@ def test_single_node_and_batch_volume_filters_agree(snapshot, rng):
         feasible = framework_for(cluster_index, i).filter_all(state, i).feasible.tolist()
         if feasible:
             state.place(i, rng.choice(feasible))
+
+
+def test_a_state_and_its_copies_attach_a_shared_volume_independently():
+    users = [pod(name).claim("data") for name in "pqr"]
+    index = build_cluster(cluster(node("a"), csi_node("a", volumes=3), bound("data"), users))
+    state = State.initial(index)
+    state.place(0, 0)
+    copy = state.copy()
+    state.place(1, 0)
+    second_copy = state.copy()
+    state.place(2, 0)
+    copy.remove(0)
+    n_users = [list(each.volumes.attached.values()) for each in (copy, second_copy, state)]
+    assert n_users == [[{}], [{0: 2}], [{0: 3}]]
