@@ -15,6 +15,9 @@ from .arrays import Bools, Ints
 
 _MAX_CACHED_MASKS: Final = 64
 
+_FEW_DOMAINS: Final = 32
+"""Up to this many domains, the same sets of them recur, so their masks are cached."""
+
 
 class Bins:
     """A subset of the nodes, grouped by domain.
@@ -89,7 +92,7 @@ class Domains:
         self._bins = np.where(self.present, ids, self.size).astype(np.intp)
         self.bins = Bins(self._bins, self.size)
         self._subsets: dict[bytes, Bins] = {}
-        self._masks: dict[tuple[bool, ...], Bools] = {}
+        self._masks: dict[bytes, Bools] = {}
 
     def bins_of(self, where: Bools) -> Bins:
         """Return the bins of those nodes in `where` (bool[N]) that have the label; equal ones are shared."""
@@ -116,13 +119,15 @@ class Domains:
         values: Ints = (per_domain if self.covers_all_nodes else np.append(per_domain, 0))[self._bins[nodes]]
         return values
 
-    def nodes_of(self, chosen: tuple[bool, ...]) -> Bools:
-        """Return the cached mask (bool[N]) of the nodes whose domain is true in `chosen`."""
-        mask = self._masks.get(chosen)
+    def nodes_of(self, chosen: Bools) -> Bools:
+        """Return the nodes of some domains (bool[size]); bool[N], shared."""
+        if self.size > _FEW_DOMAINS:
+            return self.to_nodes(chosen, missing=False)
+        mask = self._masks.get(key := chosen.tobytes())
         if mask is None:
             if len(self._masks) >= _MAX_CACHED_MASKS:
                 self._masks.clear()
-            mask = self._masks[chosen] = self.to_nodes(np.array(chosen, dtype=np.bool_), missing=False)
+            mask = self._masks[key] = self.to_nodes(chosen.copy(), missing=False)
         return mask
 
     def count(self, nodes: Ints) -> int:

@@ -39,14 +39,14 @@ class Matcher:
     number : int
         The matcher's number in its `MatcherIndex`.
     weight_by_count_class : mapping
-        The positive weight of each count class that counts.
+        The positive weight of each count class that counts, in ascending order of the classes.
     """
 
     __slots__ = ("_arrays", "_n_count_classes", "number", "weight_by_count_class")
 
     def __init__(self, number: int, weight_by_count_class: Mapping[int, int], n_count_classes: int) -> None:
         self.number = number
-        self.weight_by_count_class = dict(sorted(weight_by_count_class.items()))
+        self.weight_by_count_class = weight_by_count_class
         self._n_count_classes = n_count_classes
         self._arrays: Ints | None = None
 
@@ -104,6 +104,7 @@ class MatcherIndex:
         for count_class, label_class in enumerate(label_class_of.tolist()):
             self._count_classes_of_label_class[label_class].append(count_class)
         self._matchers: dict[Hashable, Matcher] = {}
+        self._by_weights: dict[tuple[tuple[int, int], ...], Matcher] = {}
         self._selected: dict[tuple[frozenset[str] | None, CompiledSelector], list[int]] = {}
         self._index: LabelIndex | None = None
 
@@ -111,8 +112,12 @@ class MatcherIndex:
         """Return the matcher cached under `key`; on first use, `weigh()` gives its weights."""
         matcher = self._matchers.get(key)
         if matcher is None:
-            weights = weigh()
-            matcher = self._matchers[key] = Matcher(len(self._matchers), weights, self._n_count_classes)
+            # Equal matchers, such as a term's matches and its carriers, share their counters as one object.
+            weights = tuple(sorted(weigh().items()))
+            if (matcher := self._by_weights.get(weights)) is None:
+                matcher = Matcher(len(self._by_weights), dict(weights), self._n_count_classes)
+                self._by_weights[weights] = matcher
+            self._matchers[key] = matcher
         return matcher
 
     def from_weights(self, key: Hashable, weight_by_count_class: Mapping[int, int]) -> Matcher:

@@ -150,24 +150,14 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         if rules is None:
             return None
         existing = [_count(state, rule) for rule in rules.existing]
-        if (
-            not rules.affinity_domains
-            and not rules.anti_affinity
-            and not any(map(np.count_nonzero, existing))
-        ):
+        if rules.affinity is None and not rules.anti_affinity and not any(map(np.count_nonzero, existing)):
             return None
-        affinity: list[Ints] = []
+        counts = _Counts(rules, existing, [], 0, [_count(state, rule) for rule in rules.anti_affinity])
         if rules.affinity is not None:
-            affinity = [
-                state.tally(rules.affinity.matcher, domains.bins) for domains in rules.affinity_domains
-            ]
-        return _Counts(
-            rules=rules,
-            existing=existing,
-            affinity=affinity,
-            total_matches=sum(int(counts.sum()) for counts in affinity),
-            anti_affinity=[_count(state, rule) for rule in rules.anti_affinity],
-        )
+            for domains in rules.affinity_domains:
+                counts.affinity.append(state.tally(rules.affinity.matcher, domains.bins))
+                counts.total_matches += int(counts.affinity[-1].sum())
+        return counts
 
     def filter_all(self, data: _Counts, state: "State", i: int) -> Verdicts:
         """Return every node's verdict."""
@@ -349,18 +339,25 @@ def _verdicts(data: _Counts, nodes: Nodes, size: int, added: Callable[[_Rule], I
     ):
         for rule, counts in zip(repelling, counted, strict=True):
             if added is None:
-                verdicts[rule.domains.to_nodes(counts > 0, missing=False)[nodes]] = verdict
+                verdicts[rule.domains.nodes_of(counts > 0)[nodes]] = verdict
             else:
                 in_domain = rule.domains.to_nodes(counts)[nodes] + added(rule)
                 verdicts[rule.domains.present[nodes] & (in_domain > 0)] = verdict
-    added_matches = 0 if rules.affinity is None or added is None else added(rules.affinity)
+    if rules.affinity is None:
+        return verdicts
+    added_matches = 0 if added is None else added(rules.affinity)
     # If no pod matches anywhere, a pod that matches its own terms may be the first of its group.
     is_first_of_group = (
         data.total_matches + added_matches * len(rules.affinity_domains) == 0
     ) & rules.self_match
     for domains, counts in zip(rules.affinity_domains, data.affinity, strict=True):
-        has_match = domains.to_nodes(counts)[nodes] + added_matches > 0
-        verdicts[~(domains.present[nodes] & (has_match | is_first_of_group))] = _AFFINITY
+        if added is None:
+            passes = (domains.present if is_first_of_group else domains.nodes_of(counts > 0))[nodes]
+        else:
+            has_match = domains.to_nodes(counts)[nodes] + added_matches > 0
+            passes = domains.present[nodes] & (has_match | is_first_of_group)
+        verdicts *= passes  # much faster than assigning through a dense mask
+        verdicts += ~passes  # `_AFFINITY` is 1
     return verdicts
 
 

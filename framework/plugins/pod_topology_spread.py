@@ -54,9 +54,6 @@ _HOSTNAME: Final = "kubernetes.io/hostname"
 _MAX_RULES_OF_LOOP: Final = 2
 _NO_MASK: Final[Bools] = np.zeros(0, dtype=np.bool_)
 
-_FEW_DOMAINS: Final = 32
-"""Up to this many domains, plain numbers are faster than arrays."""
-
 
 class _EligibleDomains(NamedTuple):
     """The eligible nodes (bool[N]), the ascending numbers of the domains that have one, and their bins."""
@@ -86,9 +83,7 @@ class _Rule:
 
     def within(self, counts: Ints, limit: int) -> Bools:
         """Return the nodes whose domain has a count of no more than `limit`; bool[N], shared."""
-        if len(counts) > _FEW_DOMAINS:
-            return self.domains.to_nodes(counts <= limit, missing=False)
-        return self.domains.nodes_of(tuple([count <= limit for count in counts.tolist()]))
+        return self.domains.nodes_of(counts <= limit)
 
 
 @dataclass(slots=True, eq=False)

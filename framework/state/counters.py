@@ -19,7 +19,7 @@ from ..definitions.domains import Bins
 from ..index.matchers import CountClassMembers, Matcher
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from numpy.typing import NDArray
 
@@ -36,12 +36,13 @@ _MAX_COPIED_CELLS: Final = 2**17
 """Beyond this total length, a copy starts empty: it needs few of the counters, and builds them again."""
 
 
-class _Update(NamedTuple):
-    """How a pod of one count class changes one counter; `bin_of_node` is None for a counter by node."""
+class _Counter(NamedTuple):
+    """The counts of one key; `bin_of_node` is None for a counter by node."""
 
     counts: Ints
+    weight_by_count_class: "Mapping[int, int]"
     bin_of_node: "Sequence[int] | None"
-    weight: int
+    excludes_terminating: bool
 
 
 class Counters:
@@ -53,18 +54,16 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_counters", "_keys_by_class", "_long", "_members", "_n_nodes", "_updates")
+    __slots__ = ("_cells", "_counters", "_keys_by_class", "_long", "_members", "_n_nodes")
 
     def __init__(self, members: CountClassMembers, n_nodes: int) -> None:
         self._members = members
         self._n_nodes = n_nodes
-        self._counters: dict[_Key, tuple[Matcher, Ints]] = {}
+        self._counters: dict[_Key, _Counter] = {}
         self._long: deque[_Key] = deque()  # the counters that may be dropped, the oldest first
         self._cells = 0  # their total length
         # The counters to which the pods of each count class contribute.
         self._keys_by_class: dict[int, tuple[_Key, ...]] = {}
-        # A cache for `change`, by count class and by whether the counters exclude terminating pods.
-        self._updates: dict[tuple[int, bool], tuple[_Update, ...]] = {}
 
     def get(
         self,
@@ -93,28 +92,28 @@ class Counters:
         excludes_terminating = terminating is not None
         key = (matcher.number, excludes_terminating, bins)
         if (cached := self._counters.get(key)) is not None:
-            _, counts = cached
-            return counts
+            return cached.counts
         while self._cells > _MAX_CELLS:
             self._drop(self._long.popleft())
         counts = self._count(matcher, bins, node_of, terminating)
-        self._counters[key] = (matcher, counts)
+        bin_of_node = None if bins is None else bins.of
+        self._counters[key] = _Counter(
+            counts, matcher.weight_by_count_class, bin_of_node, excludes_terminating
+        )
         if len(counts) > _SHORT:
             self._long.append(key)
             self._cells += len(counts)
         for count_class in matcher.weight_by_count_class:
             self._keys_by_class[count_class] = (*self._keys_by_class.get(count_class, ()), key)
-            self._updates.pop((count_class, excludes_terminating), None)
         return counts
 
     def _drop(self, key: _Key) -> None:
-        matcher, counts = self._counters.pop(key)
-        self._cells -= len(counts)
-        for count_class in matcher.weight_by_count_class:
+        counter = self._counters.pop(key)
+        self._cells -= len(counter.counts)
+        for count_class in counter.weight_by_count_class:
             self._keys_by_class[count_class] = tuple(
                 [k for k in self._keys_by_class[count_class] if k != key]
             )
-            self._updates.pop((count_class, key[1]), None)
 
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
@@ -132,41 +131,12 @@ class Counters:
         np.add.at(counts, positions, weights[counted])
         return counts
 
-    def change(self, count_class: int, n: int, by: int, *, excludes_terminating: bool) -> None:
-        """Add a pod to one of the two families of counters on node n, or remove it.
-
-        One family counts all pods, and the other excludes terminating ones. A pod that is not terminating
-        belongs to both, so placing or removing it takes two calls.
-
-        Parameters
-        ----------
-        count_class, n : int
-        by : int
-            1 to add the pod, -1 to remove it.
-        excludes_terminating : bool
-            The family to update.
-        """
-        if count_class not in self._keys_by_class:
-            return
-        key = (count_class, excludes_terminating)
-        updates = self._updates.get(key)
-        if updates is None:
-            updates = self._updates[key] = self._find_updates(
-                count_class, excludes_terminating=excludes_terminating
-            )
-        for counts, bin_of_node, weight in updates:
-            counts[n if bin_of_node is None else bin_of_node[n]] += by * weight
-
-    def _find_updates(self, count_class: int, *, excludes_terminating: bool) -> tuple[_Update, ...]:
-        """Return how a pod of a count class changes each counter of one family."""
-        updates = []
+    def change(self, count_class: int, n: int, by: int, alive_by: int) -> None:
+        """Change the number of a count class's pods on node n `by` some, and of those not terminating."""
         for key in self._keys_by_class.get(count_class, ()):
-            _, counter_excludes_terminating, bins = key
-            if counter_excludes_terminating == excludes_terminating:
-                matcher, counts = self._counters[key]
-                bin_of_node = None if bins is None else bins.of
-                updates.append(_Update(counts, bin_of_node, matcher.weight_by_count_class[count_class]))
-        return tuple(updates)
+            counts, weights, bin_of_node, excludes_terminating = self._counters[key]
+            if difference := alive_by if excludes_terminating else by:
+                counts[n if bin_of_node is None else bin_of_node[n]] += difference * weights[count_class]
 
     def register_pods(self, members: CountClassMembers) -> None:
         """Register additional pods, which are not on any node yet."""
@@ -178,6 +148,6 @@ class Counters:
         if self._cells + _SHORT * len(self._counters) > _MAX_COPIED_CELLS:
             return other
         other._cells, other._long = self._cells, self._long.copy()  # noqa: SLF001
-        other._counters = {key: (matcher, counts.copy()) for key, (matcher, counts) in self._counters.items()}  # noqa: SLF001
+        other._counters = {key: _Counter(c.counts.copy(), *c[1:]) for key, c in self._counters.items()}  # noqa: SLF001
         other._keys_by_class = dict(self._keys_by_class)  # noqa: SLF001
         return other

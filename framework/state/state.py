@@ -210,10 +210,7 @@ class State:
         nonzero[0, n] += by * info.nonzero[0]
         nonzero[1, n] += by * info.nonzero[1]
         self.pod_count[n] += by
-        # There are two sets of counters: one of all pods, and one without the terminating pods.
-        self._counters.change(info.count_class, n, by, excludes_terminating=False)
-        if not self.terminating[i]:
-            self._counters.change(info.count_class, n, by, excludes_terminating=True)
+        self._counters.change(info.count_class, n, by, 0 if self.terminating[i] else by)
 
     def remove(self, i: int, *, devices: bool = True) -> None:
         """Remove pod i from its node; it is no longer terminating either.
@@ -288,9 +285,7 @@ class State:
         self.terminating[i] = terminating
         n = int(self.node_of[i])
         if n >= 0:
-            self._counters.change(
-                self.cluster.pods[i].count_class, n, -1 if terminating else 1, excludes_terminating=True
-            )
+            self._counters.change(self.cluster.pods[i].count_class, n, 0, -1 if terminating else 1)
             self.dirty_nodes.record(n)
         self.version = next(_versions)
 

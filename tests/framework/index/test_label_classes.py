@@ -70,3 +70,15 @@ def test_dropped_counters_are_rebuilt_with_current_counts(monkeypatch):
         state.place(index.pod_index[f"default/{name}"], n)
         expected[app][n] += 1
         assert {app: state.counts(matcher).tolist() for app, matcher in matchers.items()} == expected
+
+
+def test_selectors_that_match_the_same_pods_share_their_counts():
+    budgets = budget("all", app="db", allowed=1), budget("first", ordinal="0", allowed=1)
+    index = build_cluster(cluster(node("n"), REPLICAS, *budgets))
+    by_app, first = requirement("app", "In", ("db",)), requirement("ordinal", "In", ("0",))
+    everywhere, in_namespace, only_first = (
+        index.matchers.pods(namespaces, compile_requirements((item,)))
+        for namespaces, item in ((None, by_app), (frozenset({"default"}), by_app), (None, first))
+    )
+    assert everywhere is in_namespace
+    assert everywhere.number != only_first.number

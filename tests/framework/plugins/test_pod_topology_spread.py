@@ -6,7 +6,6 @@ import pytest
 from support.builders.core import budget, key, node, pod
 from support.runners.filters import PodProbe, profile, run_pass
 
-from kubestow.framework.plugins import pod_topology_spread
 from kubestow.framework.rules.spread import hard_constraints, soft_constraints
 from kubestow.models.kubernetes.controllers import ReplicaSet, Service
 
@@ -507,9 +506,9 @@ def test_preemption_counts_terminating_victims_through_its_hooks():
     assert cycle["victims"] == ["default/v"]
 
 
-@pytest.mark.parametrize("threshold", [0, 32], ids=["with arrays", "with scalars"])
-def test_scalar_and_array_filters_agree(threshold, monkeypatch):
-    monkeypatch.setattr(pod_topology_spread, "_FEW_DOMAINS", threshold)
+@pytest.mark.parametrize("threshold", [0, 32], ids=["many domains", "few domains"])
+def test_per_node_and_array_filters_agree(threshold, monkeypatch):
+    monkeypatch.setattr("kubestow.framework.definitions.domains._FEW_DOMAINS", threshold)
     rng = Random(7)
     for _ in range(30):
         node_names = rng.choices("abcdef", k=rng.randrange(9))
