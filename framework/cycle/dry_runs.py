@@ -64,17 +64,19 @@ def screen(
     pdb_tracker: "PdbTracker",
     nodes: Bools,
 ) -> Screening:
-    """Classify `nodes` (bool[N]), which rejected pod i; the other arguments are those of `preempt`."""
+    """Classify `nodes` (bool[N]), where preemption may help pod i; see `preempt` for the arguments."""
     inputs = inputs_of(framework, state, i, pdb_tracker)
     if inputs is None or not has_verdicts_in_bulk(result.cycle_state):
         return Screening(nodes, special=nodes)
     promising = nodes & inputs.victims.has_pods & ~any_shortage(inputs.shortages())
     special = np.zeros(len(nodes), dtype=np.bool_)
+    if not np.count_nonzero(promising):
+        return Screening(promising, special, inputs)
     has_atomic_group = nodes_with_atomic_groups(state.cluster, state)
     capacities: dict[FilterPlugin, NodeCapacity] = {}
     relevant_victims: list[Ints] = []
     rejected_now = special  # by the filters to which these victims matter
-    for run in result.runs:
+    for run in result.runs[len(result.static.runs) :]:
         plugin = run.plugin
         if plugin.scope is Scope.NODE:
             if np.count_nonzero(run.verdicts):

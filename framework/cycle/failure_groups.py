@@ -46,7 +46,7 @@ def failure_reasons(
         counts[NO_VICTIMS.message] = int(np.count_nonzero(without_victims))
         unexplained ^= without_victims
         passed = nodes ^ without_victims
-        for run in result.runs:
+        for run in result.runs[len(result.static.runs) :]:  # preemption is not tried where those reject
             if not np.count_nonzero(passed):
                 break
             if run.shortages:
@@ -64,11 +64,11 @@ def failure_reasons(
             repeated.count_reasons(state, i, rejected, dry_run_on, counts)
             unexplained ^= rejected
         # The preemptor fits on the remaining nodes without all these pods, so protected ones keep it out.
-        guarded = passed.nonzero()[0]
-        inputs.victims.prepare(state, pdb_tracker, guarded)
-        for position, count in representatives(inputs.victims.guards[guarded]):
-            counts.update(dict.fromkeys(dry_run_on(guarded.item(position)).reasons, count))
-        unexplained ^= passed
+        if (guarded := passed.nonzero()[0]).size:
+            inputs.victims.prepare(state, pdb_tracker, guarded)
+            for position, count in representatives(inputs.victims.guards[guarded]):
+                counts.update(dict.fromkeys(dry_run_on(guarded.item(position)).reasons, count))
+            unexplained ^= passed
     for n in unexplained.nonzero()[0].tolist():
         counts.update(dry_run_on(n).reasons)
     return counts

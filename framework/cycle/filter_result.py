@@ -68,6 +68,26 @@ class FilterRun(NamedTuple):
                     counts[reason] += size
 
 
+class StaticResult:
+    """The results of the static filters that a pod's cycle runs first, which many classes of pods share.
+
+    The attributes are those of a `FilterResult` after these runs. `reason_counts` is set on first use.
+    """
+
+    def __init__(self, cycle: CycleState, n_filters: int, n_nodes: int) -> None:
+        self.excluded_nodes = cycle.excluded_nodes
+        self.runs = [FilterRun(plugin, data, data) for plugin, data in cycle.active_filters[:n_filters]]
+        self.passed: Bools = (
+            np.ones(n_nodes, np.bool_) if cycle.excluded_nodes is None else ~cycle.excluded_nodes
+        )
+        self.rejections: list[tuple[FilterRun, Bools]] = []
+        self.reason_counts: Counter[str] | None = None
+        for run in self.runs:
+            if np.count_nonzero(rejected := np.logical_and(run.verdicts, self.passed)):
+                self.passed ^= rejected
+                self.rejections.append((run, rejected))
+
+
 class FilterResult:
     """A pod's verdict for every node. Reasons come from the state, so read them before it changes.
 
@@ -76,6 +96,8 @@ class FilterResult:
     cycle_state : CycleState
     state : State
         The state in which the pod was filtered.
+    static : StaticResult
+        The result of the first runs.
     runs : list of FilterRun
         In order: every filter, then once more without the nominated pods those that ran with them. The pod
         must pass both ways.
@@ -83,20 +105,18 @@ class FilterResult:
         The nodes that passed all `runs`.
     """
 
-    def __init__(self, cycle: CycleState, state: "State") -> None:
+    def __init__(self, cycle: CycleState, state: "State", static: StaticResult) -> None:
         self.cycle_state = cycle
         self.state = state
-        self.runs: list[FilterRun] = []
-        self.passed: Bools = np.zeros(state.cluster.n_nodes, dtype=np.bool_)
-        if cycle.rejected is None:
-            self.passed = ~(self.passed if cycle.excluded_nodes is None else cycle.excluded_nodes)
-        self._rejections: list[tuple[FilterRun, Bools]] = []  # with the nodes that no earlier run rejected
+        self.static = static
+        self.runs = static.runs.copy()
+        self.passed: Bools = static.passed.copy() if cycle.rejected is None else np.zeros_like(static.passed)
+        self._rejections = static.rejections.copy()  # with the nodes that no earlier run rejected, if any
 
     def add(self, run: FilterRun) -> None:
         """Add the next filter's verdicts."""
         self.runs.append(run)
-        if np.count_nonzero(run.verdicts):
-            rejected = np.logical_and(run.verdicts, self.passed)
+        if np.count_nonzero(rejected := np.logical_and(run.verdicts, self.passed)):
             self.passed = self.passed ^ rejected
             self._rejections.append((run, rejected))
 
@@ -119,7 +139,9 @@ class FilterResult:
         if code is STATUS_OUTSIDE.code and self.cycle_state.excluded_nodes is not None:
             mask |= self.cycle_state.excluded_nodes
         for run, nodes in self._rejections:
-            if code in run.plugin.codes:
+            if (n_verdicts := run.plugin.codes.count(code)) == len(run.plugin.codes) - 1:
+                mask |= nodes
+            elif n_verdicts:
                 for verdict, its_code in enumerate(run.plugin.codes):
                     if its_code == code:
                         mask |= nodes & (run.verdicts == verdict)
@@ -148,10 +170,15 @@ class FilterResult:
         """Return the names of the plugins that rejected a node in `within`; None for all nodes."""
         if self.cycle_state.rejected is not None:
             return frozenset((self.cycle_state.rejected.plugin,))
-        rejections = [(run.plugin.name, nodes) for run, nodes in self._rejections]
-        if self.cycle_state.excluded_nodes is not None:
-            rejections.append((STATUS_OUTSIDE.plugin, self.cycle_state.excluded_nodes))
-        return frozenset([name for name, nodes in rejections if np.count_nonzero(_restricted(nodes, within))])
+        plugins = [
+            run.plugin.name
+            for run, nodes in self._rejections
+            if within is None or np.count_nonzero(nodes & within)
+        ]
+        excluded = self.cycle_state.excluded_nodes
+        if excluded is not None and np.count_nonzero(_restricted(excluded, within)):
+            plugins.append(STATUS_OUTSIDE.plugin)
+        return frozenset(plugins)
 
     def rejected_by(self, name: str) -> list[int]:
         """Return the nodes that a plugin rejected, in input order."""
@@ -176,14 +203,20 @@ class FilterResult:
 
     def reason_counts(self, within: Bools | None = None) -> Counter[str]:
         """Count the nodes in `within` by the reasons for which Filter rejected them; a count may be 0."""
+        cycle, static = self.cycle_state, self.static
         counts: Counter[str] = Counter()
-        if self.cycle_state.excluded_nodes is not None:
-            outside = _restricted(self.cycle_state.excluded_nodes, within)
-            counts[REASON_OUTSIDE] = int(np.count_nonzero(outside))
-        for run, nodes in self._rejections:
-            run.count_reasons(
-                self.state, self.cycle_state.pod, _restricted(nodes, within), self.status, counts
-            )
+        if cycle.excluded_nodes is not None:
+            counts[REASON_OUTSIDE] = int(np.count_nonzero(_restricted(cycle.excluded_nodes, within)))
+        rejections = self._rejections
+        if within is None:
+            if static.reason_counts is None:
+                static.reason_counts = Counter()
+                for run, nodes in static.rejections:
+                    run.count_reasons(self.state, cycle.pod, nodes, self.status, static.reason_counts)
+            counts.update(static.reason_counts)
+            rejections = rejections[len(static.rejections) :]
+        for run, nodes in rejections:
+            run.count_reasons(self.state, cycle.pod, _restricted(nodes, within), self.status, counts)
         return counts
 
     def status(self, n: int) -> Status:

@@ -12,7 +12,7 @@ count is an upper bound on the plan's violations.
 Source: docs/model.md, "Limits on evictions".
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from copy import copy
 from dataclasses import dataclass, field, replace
 from itertools import count
@@ -82,6 +82,19 @@ class RemainingLimits:
                     self.remaining[b] -= 1
 
 
+class _BudgetsToCharge(dict[int, list[int]]):
+    """The PDBs that evicting each pod would charge, filled in on first use."""
+
+    def __init__(self, cluster: "Cluster") -> None:
+        self._cluster, self._shared = cluster, _charges_by_pod(cluster)
+
+    def __missing__(self, i: int) -> list[int]:
+        if (charged := self._shared.get(i)) is None:
+            charged = self._shared[i] = charged_budgets(self._cluster, i)
+        self[i] = charged
+        return charged
+
+
 class PdbTracker:
     """Tracks the remaining disruptions of each PDB, and the eviction limits, in one round.
 
@@ -96,18 +109,20 @@ class PdbTracker:
     ----------
     allowed : list of int
         The remaining disruptions of each PDB, by `Budget.index`; never below 0.
+    budgets_to_charge : callable
+        Returns the PDBs that evicting a pod would charge, or none if it is already charged; shared.
     limits : RemainingLimits or None
         None if the user has set no limits.
     """
 
-    __slots__ = ("_charged_pods", "_charges", "_cluster", "_tracker_number", "allowed", "limits")
+    __slots__ = ("_charged_pods", "_charges", "_tracker_number", "allowed", "budgets_to_charge", "limits")
 
     def __init__(self, cluster: "Cluster") -> None:
-        self._cluster = cluster
         self._tracker_number = next(_tracker_numbers)
         self.allowed = [budget.allowed for budget in budgets(cluster)]
         self._charged_pods: set[int] = set()
-        self._charges = _charges_by_pod(cluster)
+        self._charges = _BudgetsToCharge(cluster)
+        self.budgets_to_charge: Callable[[int], list[int]] = self._charges.__getitem__
         self.limits = RemainingLimits.of(cluster) if cluster.snapshot.limits else None
 
     @property
@@ -120,24 +135,13 @@ class PdbTracker:
         """The pods that have been charged."""
         return frozenset(self._charged_pods)
 
-    def budgets_to_charge(self, i: int) -> list[int]:
-        """Return the PDBs that evicting pod i would charge, or none if it is already charged.
-
-        The list is shared, so do not modify it.
-        """
-        if i in self._charged_pods:
-            return []
-        charged = self._charges.get(i)
-        if charged is None:
-            charged = self._charges[i] = charged_budgets(self._cluster, i)
-        return charged
-
     def charge(self, victims: Iterable[int]) -> None:
         """Charge the budgets of victims, each once."""
         for i in victims:
             for b in self.budgets_to_charge(i):
                 self.allowed[b] = max(0, self.allowed[b] - 1)
             self._charged_pods.add(i)
+            self._charges[i] = []
 
     def within_limits(self, victims: Iterable[int]) -> bool:
         """Whether the eviction limits allow these victims in addition to earlier ones."""

@@ -11,6 +11,7 @@ counts the nodes, and D the most potential victims of a node. A *moment* is a
 point in a log of changes.
 """
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -63,13 +64,14 @@ class PotentialVictims:
     def __init__(self, cluster: "Cluster", priority: int) -> None:
         self._importance, n_nodes = importance_of(cluster), cluster.n_nodes
         self._priority = priority
+        self._rank_of = self._importance.ranks.data.__getitem__
         self._is_lower = (self._importance.priorities < priority).tobytes()  # by pod
         self._moment = NEVER
         # The PDB tracker as of the last call to `follow`, to find out what has changed since.
         self._pdb_moment: tuple[int, int] | None = None
         self._last_allowed: Ints | None = None
         self._last_charged_pods: frozenset[int] = frozenset()
-        self._nodes_of_budget: dict[int, set[int]] = {}
+        self._nodes_of_budget: defaultdict[int, set[int]] = defaultdict(set)
         self._pods_on: list[tuple[int, ...]] = [()] * n_nodes  # of any priority, as of that call
         self._usage: Ints = np.zeros((len(cluster.resources) + 1, n_nodes), dtype=np.int64)
         self.max_free = FreeCapacity(self._usage)
@@ -144,11 +146,11 @@ class PotentialVictims:
         self, state: "State", pdb_tracker: "PdbTracker", n: int
     ) -> tuple[list[int], int, int]:
         """Return a node's evictable pods, how many of the first would violate a PDB, and its `guards`."""
-        lower, guard = sorted(self._lower_priority_pods(n), key=self._importance.ranks.item), None
+        lower, guard = sorted(self._lower_priority_pods(n), key=self._rank_of), None
         if pdb_tracker.allowed:
             for j in lower:
                 for budget in pdb_tracker.budgets_to_charge(j):
-                    self._nodes_of_budget.setdefault(budget, set()).add(n)
+                    self._nodes_of_budget[budget].add(n)
         if protected_pods := protected(state.cluster, state, lower, self._priority, pdb_tracker):
             lower = [j for j in lower if j not in protected_pods]
             guard = lowest_guard(state.cluster, protected_pods)

@@ -13,6 +13,7 @@ Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
 from collections.abc import Hashable, Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
@@ -22,7 +23,7 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
-from ..index.caches import Dependency, cached, cached_values
+from ..index.caches import Dependency, cached, cached_values, recently_used
 from ..loops.active import loops_for
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
@@ -36,7 +37,7 @@ from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
 from .class_view import ClassView, ClassViews
 from .cycle_state import CachedPreFilter, CycleState
-from .filter_result import STATUS_OUTSIDE, FilterResult, FilterRun
+from .filter_result import STATUS_OUTSIDE, FilterResult, FilterRun, StaticResult
 from .node_filter import NodeFilter
 from .node_rules import READ_ONLY_NODE_RULES, node_rules_key
 from .nominated_pods import RelevantPods, verdicts_after
@@ -49,6 +50,13 @@ if TYPE_CHECKING:
 
 _MAX_RELEVANT_BYTES: Final = 2**24
 """The memory that `Framework.relevant_pods` caches over all classes before it is cleared."""
+
+_MAX_STATIC_RESULTS: Final = 128
+
+_REASONS_BY_VERDICTS: Final = frozenset(
+    {names.NODE_UNSCHEDULABLE, names.NODE_NAME, names.TAINT_TOLERATION, names.NODE_AFFINITY}
+)
+"""The static filters whose reasons are equal for pods that share the array of verdicts."""
 
 
 class Framework:
@@ -116,6 +124,10 @@ class Framework:
         self._last: tuple[tuple[int, int], CycleState] | None = None  # by state version and class
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
+        self._shareable_filters = {
+            p for p in self._filters if isinstance(p, StaticFilter) and p.name in _REASONS_BY_VERDICTS
+        }
+        self._static_results: dict[Hashable, StaticResult] = {}
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self.last_failed = False
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
@@ -204,12 +216,12 @@ class Framework:
             The nodes whose verdicts matter; per-node filters skip the others.
         """
         cycle = self.pre_filter(state, i)
-        result = FilterResult(cycle, state)
+        result = FilterResult(cycle, state, self._static_result(cycle))
         if cycle.rejected is not None:
             return result
         nominated = nominated and bool(state.nominated)
         without_nominees = []
-        for plugin, data in cycle.active_filters:
+        for plugin, data in cycle.active_filters[len(result.runs) :]:
             if isinstance(plugin, NodeResourcesFit):  # nominated pods only make it stricter, so it runs once
                 shortages = plugin.shortages(data, plugin.free_capacity(state, i if nominated else None))
                 result.add(FilterRun(plugin, data, plugin.verdicts_of(data, shortages), nominated, shortages))
@@ -227,6 +239,17 @@ class Framework:
         for run in without_nominees:
             result.add(run)
         return result
+
+    def _static_result(self, cycle: CycleState) -> StaticResult:
+        """Return the result of a cycle's first filters. It holds the arrays whose ids are its key."""
+        identities = []
+        for plugin, data in cycle.active_filters if cycle.rejected is None else ():
+            if plugin not in self._shareable_filters:
+                break
+            identities.append((plugin, id(data)))
+        make = partial(StaticResult, cycle, len(identities), self.cluster.n_nodes)
+        key = id(cycle.excluded_nodes), *identities
+        return recently_used(self._static_results, key, make, _MAX_STATIC_RESULTS)
 
     def _relevant_nominees(
         self, plugin: FilterPlugin, data: Any, state: "State", i: int
@@ -396,6 +419,7 @@ class Framework:
         for plugin in self._taint_readers:
             plugin.update_taints(nodes)
         self._static_masks.forget()
+        self._static_results.clear()
         self._last = None
         self._views.mark_changed(nodes)
 
