@@ -99,7 +99,7 @@ def _fit_score(
         if size <= 0:
             continue
         used = min((nonzero[r, n] if fit[k, IS_DEFAULTED] else requested[r, n]) + fit[k, AMOUNT], size)
-        points = (size - used if strategy == LEAST_ALLOCATED else used) * 100 // size
+        points = _percent(size - used if strategy == LEAST_ALLOCATED else used, size)
         if strategy == REQUESTED_TO_CAPACITY_RATIO:
             points = shape[points]
             if points <= 0:
@@ -108,8 +108,15 @@ def _fit_score(
         total_weight += fit[k, WEIGHT]
     divisor = max(total_weight, 1)
     if strategy == REQUESTED_TO_CAPACITY_RATIO:
-        return (2 * total + divisor) // (2 * divisor)
-    return total // divisor
+        return int((2 * total + divisor) / (2 * divisor))
+    return int(total / divisor)  # exact for such small numbers
+
+
+def _percent(part: int, whole: int) -> int:
+    """Return `100 * part // whole`. On many processors, dividing floats and correcting is much faster."""
+    estimate = int(100.0 * part / whole)
+    remainder = 100 * part - estimate * whole
+    return estimate + int(remainder >= whole) - int(remainder < 0)
 
 
 def _evenness(n: int, allocatable: Table, requested: Table, balance: Table, n_pods: int) -> int:

@@ -53,7 +53,9 @@ def best_node_with_spread(
     scored = nodes[:n_scored]
 
     factor = _factor(scored, ids, len(counts), by_node, is_occupied)
-    second_factor = _factor(scored, second_ids, len(second_counts), second_by_node, is_occupied)
+    second_factor = factor
+    if has_second:
+        second_factor = _factor(scored, second_ids, len(second_counts), second_by_node, is_occupied)
     lowest, highest = 2**62, -(2**62)
     for k in range(n_scored):
         n, total = nodes[k], 0.0
@@ -85,8 +87,8 @@ def _factor(nodes: Ints, ids: DomainIds, size: int, by_node: bool, is_occupied: 
         return math.log(len(nodes) + 2)
     for domain in range(size + 1):
         is_occupied[domain] = False
-    for n in nodes:
-        is_occupied[ids[n] + 1] = True
+    for k in range(len(nodes)):
+        is_occupied[ids[nodes[k]] + 1] = True
     n_domains = 0
     for domain in range(size + 1):
         n_domains += is_occupied[domain]

@@ -8,7 +8,6 @@ Source: kube-scheduler 1.34.1 plugins/noderesources/resource_allocation.go.
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
@@ -70,12 +69,20 @@ def _selection(cluster: "Cluster", weighted: tuple[tuple[int, int], ...], defaul
     )
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, slots=True)
 class ScoredResources:
-    """The R resources that a scorer considers for a class of pods, and its `request` (int[R, 1])."""
+    """The R resources that a scorer considers for a class of pods.
+
+    `table` (int[R, 4]) has each resource's index, the pod's request, the weight, and whether defaults apply.
+    """
 
     selection: _Selection
-    request: Amounts
+    table: Amounts
+
+    @property
+    def request(self) -> Amounts:
+        """The pod's requests; int[R, 1]."""
+        return self.table[:, 1:2]
 
     @classmethod
     def of(
@@ -95,22 +102,14 @@ class ScoredResources:
         """
         info = cluster.pods[i]
         request = info.score_request if defaults else info.request
-        weighted, amounts = [], []
+        weighted: list[tuple[int, int]] = []
+        cells: list[int] = []
         for item in resources:
             if (r := cluster.resource_index[item.name]) <= EPHEMERAL_STORAGE or request[r]:
                 weighted.append((r, item.weight))
-                amounts.append(request[r])
-        column: Amounts = np.array(amounts, dtype=cluster.dtype)[:, None]
-        return cls(_selection(cluster, tuple(weighted), defaults), column)
-
-    @cached_property
-    def table(self) -> Ints:
-        """Each resource's index, the pod's request, the weight, and whether defaults apply; int64[R, 4]."""
-        selection = self.selection
-        table = np.zeros((len(selection.numbers), 4), dtype=np.int64)
-        table[:, 0], table[:, 1:2], table[:, 2:3] = selection.numbers, self.request, selection.weights
-        table[selection.defaulted, 3] = 1
-        return table
+                cells += r, request[r], item.weight, int(defaults and r in _WITH_DEFAULTS)
+        table: Amounts = np.array(cells, dtype=cluster.dtype).reshape(-1, 4)
+        return cls(_selection(cluster, tuple(weighted), defaults), table)
 
     def on(self, state: "State", nodes: Ints) -> tuple[Bools | None, Amounts, Amounts]:
         """Return the amounts of some nodes.

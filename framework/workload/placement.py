@@ -82,9 +82,9 @@ def whole_cluster(cluster: "Cluster") -> Placement:
     return Placement("", np.ones(cluster.n_nodes, dtype=np.bool_))
 
 
-@dataclass(frozen=True, slots=True, eq=False)
+@dataclass(slots=True, eq=False)  # a cycle creates thousands, for which a frozen class is too slow
 class PlacementAttempt:
-    """The outcome of a PodGroup or CompositePodGroup in a placement.
+    """The outcome of a PodGroup or CompositePodGroup in a placement. Do not modify it.
 
     Attributes
     ----------

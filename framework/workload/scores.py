@@ -34,7 +34,7 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
         self, state: "State", info: PodGroupInfo, placement: Placement, assignment: Assignment
     ) -> int:
         """Score 0 to 100, ignoring scalar resources that no placed member requests."""
-        cluster, nodes = self.cluster, placement.nodes
+        cluster, nodes = self.cluster, placement.indices
         points = 0
         weights = 0
         for item in self._resources:
@@ -42,7 +42,7 @@ class NodeResourcesFitOfPlacement(PlacementScorer):
             is_scalar = r > EPHEMERAL_STORAGE  # any resource but cpu, memory and ephemeral-storage
             if is_scalar and not any(cluster.pods[i].score_request[r] for i in assignment):
                 continue
-            allocatable = int(cluster.allocatable[r, nodes].sum())
+            allocatable = int(cluster.allocatable[r][nodes].sum())
             if allocatable <= 0:
                 continue
             # `nonzero` and `score_request` include the defaults for missing cpu and memory requests.

@@ -16,7 +16,7 @@ from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import inputs_of
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.loops import active
+from kubestow.framework.loops import active, node_ranks
 from kubestow.framework.plugins.base import NodeCapacity
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.state.state import State
@@ -250,3 +250,11 @@ def test_amounts_beyond_64_bits_use_no_loops(monkeypatch):
     huge = random_node(Random(0), "a") | {"status": {"allocatable": {"memory": "7Ei", "pods": "1"}}}
     assert active.loops_for(cluster_or_skip(cluster(huge))) is None
     assert active.loops_for(cluster_or_skip(uneven_round(0))) is active.INTERPRETED
+
+
+def test_a_percentage_is_exact_for_amounts_beyond_the_precision_of_floats():
+    rng = Random(1)
+    for _ in range(2000):
+        whole = rng.randrange(2**54, 2**55)
+        part = min(max(whole * rng.randint(0, 100) // 100 + rng.randint(-1, 1), 0), whole)
+        assert node_ranks._percent(part, whole) == 100 * part // whole  # noqa: SLF001
