@@ -61,7 +61,8 @@ def conditions_of(
             caveats.append(Caveat(GATED_MEMBER, "placed"))
         if storage_gaps and any(volume.persistent_volume_claim for volume in pod.spec.volumes):
             caveats += storage_gaps
-        caveats += (Caveat(doubt, "placed") for doubt in volume_doubts.of(pod))
+        if pod.spec.volumes:
+            caveats += (Caveat(doubt, "placed") for doubt in volume_doubts.of(pod))
         if pod.spec.os and (doubt := os_doubts.of(pod)):
             caveats.append(Caveat(doubt, "placed"))
         actual_verdict = "placed" if placed else "pending"
@@ -69,8 +70,9 @@ def conditions_of(
             if placed is None or affected_verdict in ("any", actual_verdict):
                 pods_by_cause.setdefault(cause, {})[pod.key] = None
     pods_by_cause |= {item.cause: dict.fromkeys(item.pods) for item in claim_conditions(snapshot, unplaced)}
-    for pod in victims:
+    if victims := list(victims):
         pods_by_cause |= {gap.cause: {} for gap in open_gaps(snapshot, "budgets")}
+    for pod in victims:
         for name in (*rules.names(pod), *rules.budget_names(pod)):
             pods_by_cause.setdefault(cause_of(name), {})[pod.key] = None
     return _as_conditions(pods_by_cause)

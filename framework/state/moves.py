@@ -7,14 +7,24 @@ a plan that relocates running pods, such as a drain. An eviction takes two steps
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TypeAlias
+from typing import TYPE_CHECKING, ClassVar, TypeAlias
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
 
+class _Step:
+    """A dataclass that is pickled as its arguments, which is much faster than the default."""
+
+    __slots__ = ()
+    __match_args__: ClassVar[tuple[str, ...]]
+
+    def __reduce__(self) -> tuple[type, tuple[int, ...]]:
+        return type(self), tuple([getattr(self, name) for name in self.__match_args__])
+
+
 @dataclass(frozen=True, slots=True)
-class Bind:
+class Bind(_Step):
     """A pending pod is bound to a node."""
 
     pod: int
@@ -22,14 +32,14 @@ class Bind:
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class Mark(_Step):
     """A running pod is evicted: it is terminating and still uses its capacity."""
 
     pod: int
 
 
 @dataclass(frozen=True, slots=True)
-class Leave:
+class Leave(_Step):
     """A terminating pod leaves its node.
 
     A pod that terminates in the input leaves without a `Mark`.

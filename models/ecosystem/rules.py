@@ -63,7 +63,10 @@ _UNMODELLED_IN_MOVES: Final = (jobset.EXCLUSIVE, lws.EXCLUSIVE)
 def names_on(item: KubeObject | PodTemplateSpec) -> list[str]:
     """Return the unmodelled keys and fields of an object."""
     labels, annotations = item.metadata.labels, item.metadata.annotations
-    return [*unmodelled_keys(labels), *unmodelled_keys(annotations), *annotations.get(UNMODELLED, "").split()]
+    names = unmodelled_keys(labels) if labels else []
+    if annotations:
+        names += *unmodelled_keys(annotations), *annotations.get(UNMODELLED, "").split()
+    return names
 
 
 def with_names(pod: Pod, names: Sequence[str]) -> Pod:
@@ -111,11 +114,12 @@ class UnmodelledRules:
         If it is `deleted`, add those that decide whether and how it is replaced.
         """
         names, annotations = set(names_on(pod)), pod.metadata.annotations
-        gpu_keys = [key for key in annotations if key.startswith(GPU_PREFIX) and not key_support(key)]
-        if gpu_keys and _scopes(pod) & {HAMI.name, KAI.name, VOLCANO.name}:
-            names.update(gpu_keys)
-        if pod.spec.node_name:
-            names.update(key for key in _UNMODELLED_IN_MOVES if key in annotations)
+        if annotations:
+            gpu_keys = [key for key in annotations if key.startswith(GPU_PREFIX) and not key_support(key)]
+            if gpu_keys and _scopes(pod) & {HAMI.name, KAI.name, VOLCANO.name}:
+                names.update(gpu_keys)
+            if pod.spec.node_name:
+                names.update(key for key in _UNMODELLED_IN_MOVES if key in annotations)
         if self._names_by_object or self._shared:
             scopes = _scopes(pod)
             for item in self._references.direct(pod):
@@ -156,7 +160,9 @@ class UnmodelledRules:
                     names.add("Pod.spec.activeDeadlineSeconds")
         return self._relevant(names, levels)
 
-    def _relevant(self, names: Iterable[str], levels: Collection[Support] = ()) -> list[str]:
+    def _relevant(self, names: Collection[str], levels: Collection[Support] = ()) -> list[str]:
+        if not names:
+            return []
         return sorted(
             name
             for name in names
@@ -217,7 +223,7 @@ class UnmodelledRules:
 
     def _shared_rules(self) -> Iterator[tuple[str, str, str]]:
         """Yield the scope, namespace and name of each rule on a shared object."""
-        for item in self._objects:
+        for item in self._objects if self._names_by_object else ():
             for name in self._names_by_object.get(id(item), ()):
                 if isinstance(item, Node | Namespace):
                     scope = support.project.name if (support := key_support(name)) else _ALL_PODS

@@ -369,6 +369,7 @@ class KindTable:
             (row.group, row.kind): row for row in (*BUILT_IN_KINDS.values(), *WORKLOAD_KINDS, *user_rows)
         }
         self._labelled = [row for row in self._rows.values() if row.name_label]
+        self._name_labels = {row.name_label for row in self._labelled}
         self._revisioned = [row for row in self._rows.values() if row.revision_label]
 
     def row(self, kind: str, api_version: str) -> WorkloadKindSpec | None:
@@ -419,7 +420,7 @@ class KindTable:
         row = self.row(owner.kind, owner.api_version) if owner else None
         if owner and row and not (row.submits or row.manages):
             return row, f"{pod.namespace}/{owner.name}", labels.get(row.unit_label, "")
-        for row in self._labelled:
+        for row in () if self._name_labels.isdisjoint(labels) else self._labelled:
             if name := labels.get(row.name_label):
                 return row, f"{pod.namespace}/{name}", labels.get(row.unit_label, "")
         return None

@@ -21,13 +21,16 @@ from ..kubernetes.controllers import (
 from ..kubernetes.custom_workloads import CustomWorkload
 from ..kubernetes.meta import KubeObject, ObjectMeta, OwnerReference
 from ..kubernetes.pod import Pod, PodTemplateSpec
-from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
+from ..kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable, WorkloadKindSpec
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .surplus import ordinal_of, ordinals_of
 
 _Object = TypeVar("_Object", bound=KubeModel)
 _Owned = TypeVar("_Owned", bound=KubeObject)
 _Value = TypeVar("_Value")
+
+_Membership = tuple[WorkloadKindSpec, str, str] | None
+"""The result of `KindTable.workload_unit_of`."""
 
 _UID_NAMESPACE: Final = NAMESPACE_URL.bytes
 
@@ -249,21 +252,27 @@ class Owners:
         """Name the workload of which a pod is a replica, as `Kind namespace/name`; empty if it is none."""
         if pod.metadata.controller is None or self.kinds.controller_row(pod).manages == "completions":
             return ""
-        if membership := self.kinds.workload_unit_of(pod):
-            row, key, _unit = membership
-            if row.units:  # each replica is a group of pods
-                return f"{row.kind} {key}"
-        if isinstance(top := self.top(pod), Deployment):
-            return f"{top.kind} {top.key}"
-        return " ".join(self.kinds.revision_owner(pod) or owner_key(pod))
+        return self._workload_name(pod, self.top(pod), self.kinds.workload_unit_of(pod))
 
     def leader_of(self, pod: Pod) -> str:
         """Return the key of the pod that owns this one, directly or through a workload; empty if none."""
-        kind, key = owner_key(self.top(pod) or pod)
-        if kind == "Pod":
-            return key
-        membership = self.kinds.workload_unit_of(pod)
-        return owner_key(pod)[1] if membership and membership[0].leader_owns_workers else ""
+        return _leader_of(pod, self.top(pod), self.kinds.workload_unit_of(pod))
+
+    def replicated_workload(self, pod: Pod) -> str:
+        """Return the `workload_name` of a pod that is one of several replicas and has no leader, else ""."""
+        if not self.kinds.controller_row(pod).has_replicas:
+            return ""
+        top, membership = self.top(pod), self.kinds.workload_unit_of(pod)
+        return "" if _leader_of(pod, top, membership) else self._workload_name(pod, top, membership)
+
+    def _workload_name(self, pod: Pod, top: PodOwner | None, membership: _Membership) -> str:
+        if membership:
+            row, key, _unit = membership
+            if row.units:  # each replica is a group of pods
+                return f"{row.kind} {key}"
+        if isinstance(top, Deployment):
+            return f"{top.kind} {top.key}"
+        return " ".join(self.kinds.revision_owner(pod) or owner_key(pod))
 
     def starts_in_order(self, pod: Pod) -> bool:
         """Whether a pod is created only once those with lower ordinals are ready, which is the default."""
@@ -300,6 +309,13 @@ class Owners:
         owner = self.of(pod)
         template = None if owner is None else owner.spec.template
         return template if template is not None and template.spec.containers else None
+
+
+def _leader_of(pod: Pod, top: PodOwner | None, membership: _Membership) -> str:
+    kind, key = owner_key(top or pod)
+    if kind == "Pod":
+        return key
+    return owner_key(pod)[1] if membership and membership[0].leader_owns_workers else ""
 
 
 def active_pods(snapshot: Snapshot, item: KubeObject) -> list[Pod]:

@@ -33,25 +33,28 @@ def apply_moves(
 ) -> None:
     """Apply moves that are known to be possible."""
     for move in moves:
-        checkpoint(_STEP_WORK)
-        if isinstance(move, Bind):  # an inner loop: faster than matching a pattern
-            state.place(move.pod, move.node, devices_for(cluster, state, move.pod, move.node, chosen))
-        elif isinstance(move, Mark):
-            state.mark_terminating(move.pod)
-        elif isinstance(move, Leave):
-            state.remove(move.pod)
-        else:
-            state.deallocate(claim_keys(cluster)[move.claim])
+        apply_move(cluster, state, move, chosen)
+
+
+def apply_move(cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation]) -> None:
+    """Apply a move that is known to be possible."""
+    checkpoint(_STEP_WORK)
+    if isinstance(move, Bind):  # an inner loop: faster than matching a pattern
+        state.place(move.pod, move.node, devices_for(cluster, state, move.pod, move.node, chosen))
+    elif isinstance(move, Mark):
+        state.mark_terminating(move.pod)
+    elif isinstance(move, Leave):
+        state.remove(move.pod)
+    else:
+        state.deallocate(claim_keys(cluster)[move.claim])
 
 
 def devices_for(
     cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
 ) -> Mapping[str, Allocation]:
     """Return a pod's allocations: the devices chosen for its claims, else the allocator's."""
-    index = device_index(cluster)
-    if index is None or state.claims is None or not index.needs_devices(pod):
+    if state.claims is None or not (claims := unallocated_claims(cluster, state, pod)):
         return NO_ALLOCATIONS
-    claims = unallocated_claims(cluster, state, pod)
     allocations = {key: chosen[key] for key in claims if key in chosen}
     unchosen = set(claims) - allocations.keys()
     if unchosen and not device_backed_resources(cluster, pod):  # the pod needs no generated claim

@@ -135,8 +135,11 @@ def _level_tiers(
     pods = cluster.pods
     placed = Counter(pods[i].priority for i in outcome.placed)
     costs: Counter[str] = Counter()
-    for v in evicted:
-        costs.update(_cost(cluster, v, violates=v in violating))
+    kinds = Counter(
+        [(pods[v].priority, pods[v].min_priority_to_violate_pdb, v in violating) for v in evicted]
+    )
+    for (priority, guard, violates), count in kinds.items():
+        costs.update(dict.fromkeys(_cost(cluster, priority, guard, violates=violates), count))
     values: list[TierValue] = []
     weights = placed_weight(cluster, outcome.placed)
     # Planners add these two tiers: how many protected pods are placed, and whether any queried pod is.
@@ -174,7 +177,8 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
     """Return a `Charge` for each victim that a PDB covers, in order of eviction."""
     pods = cluster.pods
     strongest: dict[int, int] = {}  # node -> the highest priority of a preemptor placed there
-    for i, node in outcome.placed.items():
+    has_guards = any(pods[v].min_priority_to_violate_pdb is not None for v in evicted)
+    for i, node in outcome.placed.items() if has_guards else ():
         if pods[i].preempts:
             strongest[node] = max(strongest.get(node, pods[i].priority), pods[i].priority)
     mark_position = {move.pod: k for k, move in enumerate(outcome.moves) if isinstance(move, Mark)}
@@ -198,8 +202,8 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
                 n in strongest and strongest[n] >= required for n in preemptor_nodes(cluster, v)
             )
         if (priority, guard) not in costs:
-            change = _cost(cluster, v, violates=True)
-            change.subtract(_cost(cluster, v, violates=False))
+            change = _cost(cluster, priority, guard, violates=True)
+            change.subtract(_cost(cluster, priority, guard, violates=False))
             costs[priority, guard] = tuple(change[name] for name in names)
         charges.append(Charge(v, charged, costs[priority, guard], may_violate))
     return charges
@@ -209,10 +213,9 @@ def _tiers_of_victims(level: int, victims: Sequence[int]) -> list[str]:
     return [tiers.violations(level), *(tiers.evicted(level, q) for q in victims)]
 
 
-def _cost(cluster: Cluster, victim: int, *, violates: bool) -> Counter[str]:
+def _cost(cluster: Cluster, priority: int, guard: int | None, *, violates: bool) -> Counter[str]:
     """Return a victim's contribution to each tier; a guarded victim that violates counts at its guard."""
-    levels, pod = cluster.levels, cluster.pods[victim]
-    priority, guard = pod.priority, pod.min_priority_to_violate_pdb
+    levels = cluster.levels
     level = charged_level(levels, priority, guard if violates else None)
     if level is None:  # no pending pod reaches its guard: the outcome is invalid, so ignore the guard
         level = charged_level(levels, priority)

@@ -169,7 +169,7 @@ def _volume_claims(
 def _reservations(cluster: Cluster, i: int, allocations: Mapping[str, Allocation]) -> tuple[Reservation, ...]:
     """Return the claims that a bound pod reserves, each for itself or for its group."""
     index = device_index(cluster)
-    if index is None:
+    if index is None or not index.requests_devices(i):
         return ()
     pod = cluster.pods[i].pod
     generated_key = generated_claim_key(cluster, i)
@@ -235,10 +235,12 @@ def _claims(
 
 def _claims_reserved_for(index: DeviceIndex, pods: Collection[int]) -> list[str]:
     """Return the keys of the claims that the input reserves for any of these pods."""
+    names = {index.cluster.pods[i].pod.name for i in pods}
     return [
         key
         for key, claim in index.claims.items()
-        if any(index.consumer(claim.namespace, reference) in pods for reference in claim.status.reserved_for)
+        for reference in claim.status.reserved_for
+        if reference.name in names and index.consumer(claim.namespace, reference) in pods
     ]
 
 

@@ -38,7 +38,8 @@ def may_preempt(cluster: Cluster, pod: int, victim: int) -> bool:
 
 def _nearest_first(cluster: Cluster, victim: int) -> Iterable[int]:
     """Return the nodes on which a victim's preemptor may run, starting with the victim's own."""
-    return dict.fromkeys((cluster.pods[victim].initial_node, *preemptor_nodes(cluster, victim)))
+    nodes = preemptor_nodes(cluster, victim)
+    return nodes if len(nodes) == 1 else dict.fromkeys((cluster.pods[victim].initial_node, *nodes))
 
 
 def preemptor_by_victim(
@@ -67,6 +68,9 @@ def preemptor_by_victim(
         if isinstance(move, Leave):
             nodes = victim_nodes[move.pod]
             later = [pod for node in nodes for start, pod in bound_on.get(node, ()) if start > k]
-            candidates = chain(filter(preferred.__contains__, later), later)
-            by_victim[move.pod] = next((p for p in candidates if may_preempt(cluster, p, move.pod)), None)
+            by_victim[move.pod] = None
+            for pod in chain(filter(preferred.__contains__, later), later):
+                if may_preempt(cluster, pod, move.pod):
+                    by_victim[move.pod] = pod
+                    break
     return by_victim

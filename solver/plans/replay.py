@@ -7,7 +7,8 @@ Source: docs/model.md.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar, NamedTuple
+from operator import itemgetter
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
@@ -20,7 +21,7 @@ from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.memory import collection_paused
 from ...models.progress import ProgressListener, ignore_progress
-from .apply import apply_moves, device_rejection, new_allocations, unallocated_claims
+from .apply import apply_move, device_rejection, new_allocations, unallocated_claims
 from .device_allocations import allocation_documents, chosen_devices, device_errors
 from .document import fallbacks_of, limits_of
 from .nominations import derived_roles
@@ -35,6 +36,10 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
+
+
+_STEPS_PER_REPORT: Final = 64
+_STEP_FIELDS: Final = itemgetter("bind", "node", "mark", "leave", "deallocate")
 
 
 class ReplayFailure(KubestowError):
@@ -87,23 +92,23 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
     claims = claim_keys(cluster)
     moves: list[Move] = []
     for number, step in enumerate(plan.steps):
-        fields = (step.bind, step.node, step.mark, step.leave, step.deallocate)
-        expected_fields = 1 if step.bind is None else 2  # a binding also names its node
+        bind, node_name, mark, leave, claim = fields = _STEP_FIELDS(vars(step))
+        expected_fields = 1 if bind is None else 2  # a binding also names its node
         if len(fields) - fields.count(None) != expected_fields:
             raise ReplayFailure(f"the plan fails its replay: step {number} must specify exactly one action")
-        if step.deallocate is not None:
-            if step.deallocate not in claims:
+        if claim is not None:
+            if claim not in claims:
                 raise ReplayFailure(f"the plan fails its replay: step {number} names an unknown claim")
-            moves.append(Deallocate(claims.index(step.deallocate)))
+            moves.append(Deallocate(claims.index(claim)))
             continue
-        pod = cluster.pod_index.get(step.bind or step.mark or step.leave or "")
-        node = cluster.node_index.get(step.node or "")
-        if pod is None or (step.bind is not None and node is None):
+        pod = cluster.pod_index.get(bind or mark or leave or "")
+        node = cluster.node_index.get(node_name or "")
+        if pod is None or (bind is not None and node is None):
             raise ReplayFailure(f"the plan fails its replay: step {number} names an unknown pod or node")
-        if step.bind is not None and node is not None:
+        if bind is not None and node is not None:
             moves.append(Bind(pod, node))
         else:
-            moves.append(Mark(pod) if step.mark is not None else Leave(pod))
+            moves.append(Mark(pod) if mark is not None else Leave(pod))
     return moves
 
 
@@ -133,47 +138,54 @@ def replay_moves(
     pending = frozenset(cluster.pending)
     claim_nodes: dict[str, int] = {}
     for number, move in enumerate(moves):
-        listener("replaying: steps", number, len(moves))
-        error = _step_error(cluster, state, move, chosen, pending)
+        if number % _STEPS_PER_REPORT == 0:
+            listener("replaying: steps", number, len(moves))
+        if isinstance(move, Bind):
+            error = _bind(cluster, state, move, chosen, pending, claim_nodes)
+        elif not (error := _removal_error(cluster, state, move)):
+            apply_move(cluster, state, move, chosen)
         if error:
             return StepRun(state, f"step {number} {error}")
-        unallocated = unallocated_claims(cluster, state, move.pod) if isinstance(move, Bind) else ()
-        apply_moves(cluster, state, [move], chosen)
-        if isinstance(move, Bind) and state.claims is not None:
-            allocated = state.claims.allocations
-            claim_nodes.update((key, move.node) for key in unallocated if key in chosen and key in allocated)
     return StepRun(state, next(device_errors(cluster, state, chosen, claim_nodes), ""))
 
 
-def _step_error(
-    cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation], pending: frozenset[int]
+def _bind(
+    cluster: Cluster,
+    state: State,
+    move: Bind,
+    chosen: Mapping[str, Allocation],
+    pending: frozenset[int],
+    claim_nodes: dict[str, int],
 ) -> str:
+    """Apply a binding and add its chosen claims to `claim_nodes`, or else return why it is invalid."""
+    pod, node = move.pod, move.node
+    key = cluster.pods[pod].key
+    if pod not in pending or state.node_of[pod] >= 0:
+        return f"binds {key}, which is not pending"
+    status = framework_for(cluster, pod).filter_node(state, pod, node)
+    if not status.ok:
+        return f"binds {key} to {cluster.node_names[node]}: {status.plugin}: {status.message}"
+    # Only a pod that needs devices has any.
+    unallocated = () if state.claims is None else unallocated_claims(cluster, state, pod)
+    if unallocated and (refused := device_rejection(cluster, state, pod, node, chosen)):
+        return f"binds {key} to {cluster.node_names[node]} with {refused}"
+    apply_move(cluster, state, move, chosen)
+    if unallocated and state.claims is not None:
+        allocated = state.claims.allocations
+        claim_nodes.update((claim, node) for claim in unallocated if claim in chosen and claim in allocated)
+    return ""
+
+
+def _removal_error(cluster: Cluster, state: State, move: Mark | Leave | Deallocate) -> str:
     """Return why a step is invalid in a state, or an empty string if it is valid."""
-    match move:
-        case Deallocate(claim):
-            return _deallocation_error(state, claim_keys(cluster)[claim])
-        case Bind(pod, node):
-            if pod not in pending or state.node_of[pod] >= 0:
-                return f"binds {cluster.pods[pod].key}, which is not pending"
-            return _binding_error(cluster, state, pod, node, chosen)
+    if isinstance(move, Deallocate):
+        return _deallocation_error(state, claim_keys(cluster)[move.claim])
     key = cluster.pods[move.pod].key
     if state.node_of[move.pod] < 0:
         return f"moves {key}, which is not running"
     if isinstance(move, Mark):
         return f"marks {key}, which is already terminating" if state.terminating[move.pod] else ""
     return "" if state.terminating[move.pod] else f"removes {key} before it is marked"
-
-
-def _binding_error(
-    cluster: Cluster, state: State, pod: int, node: int, chosen: Mapping[str, Allocation]
-) -> str:
-    key = cluster.pods[pod].key
-    status = framework_for(cluster, pod).filter_node(state, pod, node)
-    if not status.ok:
-        reasons = ", ".join(status.reasons)
-        return f"binds {key} to {cluster.node_names[node]}: {status.plugin}: {reasons}"
-    refused = device_rejection(cluster, state, pod, node, chosen)
-    return f"binds {key} to {cluster.node_names[node]} with {refused}" if refused else ""
 
 
 def _deallocation_error(state: State, claim: str) -> str:
@@ -220,12 +232,15 @@ def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> 
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     listed = len(plan.bindings) + len(plan.nominations)
     placed = {keys[i]: names[n] for i, n in outcome.placed.items()}
-    if plan.placed() != placed or listed != len(placed):
+    stated_nodes = plan.placed()
+    if stated_nodes != placed or listed != len(placed):
         yield "bindings and nominations do not match the steps"
     evicted = {keys[v] for v in outcome.victims if not cluster.pods[v].terminating}
     if {e.pod for e in plan.evictions} != evicted or len(plan.evictions) != len(evicted):
         yield "evictions do not match the steps"
-    unscheduled = {keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)} - set(plan.placed())
+    unscheduled = {
+        keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)
+    } - stated_nodes.keys()
     if {u.pod for u in plan.unschedulable} != unscheduled:
         yield "unschedulable does not match the pods left pending"
     domains = {

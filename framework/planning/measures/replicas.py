@@ -54,8 +54,8 @@ def workloads(cluster: Cluster) -> Workloads:
         if references not in by_references:
             if (key := owner_key(pod)) not in by_controller:
                 by_controller[key] = -1, -1
-                if owners.kinds.controller_row(pod).has_replicas and not owners.leader_of(pod):
-                    workload = workload_numbers.setdefault(owners.workload_name(pod), len(workload_numbers))
+                if name := owners.replicated_workload(pod):
+                    workload = workload_numbers.setdefault(name, len(workload_numbers))
                     by_controller[key] = workload, len(by_controller)
             by_references[references] = by_controller[key]
         numbers.append((-1, -1) if info.terminating else by_references[references])
