@@ -8,6 +8,7 @@ is no plan, so the interrupt is raised. A second Ctrl-C is raised immediately.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ..models.progress import ignore_progress
@@ -148,14 +149,22 @@ def solve_both_rounds(
     known: Outcome | None = None,
     like: Cluster | None = None,
     follow_up: Callable[[Cluster], float] | None = None,
+    explain: Callable[[SolvedRound, SolvedRound], tuple[Plan, Plan]] | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
-    """Solve a round as `solve_both` does, also returning the cluster and the final states."""
+    """Solve a round as `solve_both` does, also returning the cluster and the final states.
+
+    `explain` adds the caller's results to both plans. The note about a late run includes its time.
+    """
     with RoundRun(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
         if task := round_.start_greedy(needs_plan=True):
             optimal, greedy = with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)
         else:
             greedy = with_unmet(round_.greedy())
             optimal = with_unmet(round_.optimal(progress, known))
+        if explain is not None:
+            round_.end_processes()
+            optimal_plan, greedy_plan = explain(optimal, greedy)
+            optimal, greedy = replace(optimal, plan=optimal_plan), replace(greedy, plan=greedy_plan)
         return round_.with_overrun_note(optimal), greedy
 
 

@@ -153,8 +153,12 @@ class RoundRun:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._processes.close()
+        self.end_processes()
         del self._late_baseline, self._time, self.baseline  # they refer back to this object
+
+    def end_processes(self) -> None:
+        """End the processes of greedy and of the final bounds."""
+        self._processes.close()
 
     def start_greedy(self, *, needs_plan: bool) -> BackgroundTask | None:
         """Run greedy now or, on a large round, return the process in which it runs beside the search."""

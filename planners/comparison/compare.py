@@ -62,13 +62,24 @@ def compare(
     start_outcome = given_round.outcome if given_round and given_round.outcome.admissible else None
     # `follow_up` tells the search how much time to leave for the alternative without violations.
     follow_up = sparing_time_factor if without_violations else None
+
+    def explain(best: SolvedRound, baseline: SolvedRound) -> tuple[Plan, Plan]:
+        greedy = baseline.plan
+        if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
+            greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
+        return with_alternative(best, options, watch) if without_violations else best.plan, greedy
+
     best, baseline = solve_both_rounds(
-        snapshot, options, progress, watch=watch, waited=waited, known=start_outcome, follow_up=follow_up
+        snapshot,
+        options,
+        progress,
+        watch=watch,
+        waited=waited,
+        known=start_outcome,
+        follow_up=follow_up,
+        explain=explain,
     )
-    greedy = baseline.plan
-    if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
-        greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
-    optimal = with_alternative(best, options, watch) if without_violations else best.plan
+    optimal, greedy = best.plan, baseline.plan
     running = running_pods(best.cluster, optimal, greedy)
     comparison = compared(optimal, greedy).model_copy(update={"running": running})
     if given_round:

@@ -22,6 +22,7 @@ from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import checkpoints
 from kubestow.planners.apply import unsteered
+from kubestow.planners.comparison.compare import compare
 from kubestow.solver import api, baseline_run, round_run
 from kubestow.solver.arrays.costs import build_costs
 from kubestow.solver.arrays.model import build_model
@@ -197,6 +198,20 @@ def test_the_note_of_a_late_comparison_includes_the_wait_for_greedys_plan(monkey
     with use_clock(lambda: now[0]):
         plan, _ = api.solve_both(overfull(0), replace(OPTIONS, time_limit=LIMIT, workers=2))
     assert "waiting for greedy 30.0 s" in plan.notes[-1]
+
+
+def test_the_note_of_a_late_comparison_includes_the_diagnosis_of_greedys_pods(monkeypatch):
+    now = [0.0]
+
+    def slow_diagnosis(*_):
+        now[0] += 30
+        return ()
+
+    monkeypatch.setattr(tier_search.RoundSearch, "methods", lambda self: [])
+    with use_clock(lambda: now[0]):
+        comparison = compare(contested(), replace(OPTIONS, time_limit=LIMIT), diagnose=slow_diagnosis)
+    assert comparison.greedy.unschedulable
+    assert "replaying the plan 30.0 s" in comparison.optimal.notes[-1]
 
 
 def test_a_run_that_ends_just_after_its_limit_has_no_note(monkeypatch):
