@@ -416,5 +416,7 @@ class SearchState:
             )
 
     def report_best(self, tier: str) -> None:
-        """Report the best plan's value of a tier, and its bound, to the caller."""
-        self.report(tier, self.value(tier), self.bound(tier))
+        """Report a tier's value in the best plan or candidate, and its bound, to the caller."""
+        costs = min(self.costs, self.incumbent.valuation.costs)
+        value = self.incumbent.value_of_cost(tier, costs[self.names.index(tier)])
+        self.report(tier, value, self.bound(tier, costs))
