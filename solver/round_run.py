@@ -98,11 +98,11 @@ _OUTPUT_PASSES: Final = 5
 _DIAGNOSIS_SHARE: Final = 0.13
 # With a late baseline, output is estimated as a multiple of the time for indexing and classes: the first
 # number, plus the second times the plan's entries for each pod of the cluster.
-_OUTPUT_PER_PREPARATION: Final = (0.45, 0.8)
+_OUTPUT_PER_PREPARATION: Final = (0.55, 0.85)
 # It is at least this multiple of the time to pass a plan through the filters, once that is measured.
 _OUTPUT_PER_DECODING: Final = 4.0
 # It takes this many times as long if greedy's plan is described and printed too.
-_BOTH_PLANS_FACTOR: Final = 1.25
+_BOTH_PLANS_FACTOR: Final = 1.6
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 _BACKGROUND_NICENESS: Final = 10
