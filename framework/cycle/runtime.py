@@ -56,7 +56,10 @@ _MAX_STATIC_RESULTS: Final = 128
 _REASONS_BY_VERDICTS: Final = frozenset(
     {names.NODE_UNSCHEDULABLE, names.NODE_NAME, names.TAINT_TOLERATION, names.NODE_AFFINITY}
 )
-"""The static filters whose reasons are equal for pods that share the array of verdicts."""
+"""The static filters whose reasons are equal for pods that share the array of verdicts.
+
+Preemption resolves none of their rejections.
+"""
 
 
 class Framework:

@@ -169,6 +169,7 @@ class Inventory:
         content = (driver, attributes_number, amounts_number, shared)
         id_ = DeviceId(driver, pool, spec.name)
         identity = self.identify(id_)
+        where = f"device {spec.name} in slice {slice_.name}"
         uses_binding_conditions = bool(spec.binding_conditions)
         device = Device(
             number=number,
@@ -179,9 +180,7 @@ class Inventory:
             spec=spec,
             slice=slice_,
             attributes=attributes,
-            nodes=self._node_mask(spec, f"device {spec.name} in slice {slice_.name}")
-            if slice_.per_device
-            else None,
+            nodes=self._node_mask(spec, where) if slice_.per_device else None,
             shared=shared,
             counters=slice_.scope.record_consumption(spec, identity),
             # A device that consumes counters can only be allocated with DRAPartitionableDevices.
