@@ -95,7 +95,7 @@ def test_short_limit_is_announced_early_and_noted_afterwards():
 
 
 @pytest.mark.parametrize("limit, is_announced", [(5, True), (200, False)])
-@pytest.mark.parametrize("planner", ["rebalance", "consolidate"])
+@pytest.mark.parametrize("planner", ["rebalance", "consolidate", "drain"])
 def test_short_limit_is_announced_before_the_second_index(planner, limit, is_announced):
     now, remarks, options = [0.0], [], replace(OPTIONS, time_limit=limit)
 
@@ -108,6 +108,8 @@ def test_short_limit_is_announced_before_the_second_index(planner, limit, is_ann
     with use_clock(lambda: now[0]):
         if planner == "rebalance":
             api.rebalance(half_empty(), FREE_NODES, options, watch=watch)
+        elif planner == "drain":
+            drain(half_empty(), [half_empty().nodes[0].name], DrainOptions(), options, watch=watch)
         else:
             consolidate(half_empty(), one_group(), apply_changes, options=options, watch=watch)
     assert remarks[0] is is_announced

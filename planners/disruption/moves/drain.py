@@ -87,7 +87,7 @@ def drain(
     timetable = timetable or PlannerTimetable(search.time_limit)
     with timetable:
         with bulk_allocation():
-            task = task_of(snapshot, nodes, wanted, watch)
+            task = task_of(snapshot, nodes, wanted, timetable.watching_moves(watch))
         drain_search = DrainSearch(snapshot, task, search, timetable, progress, watch)
         baseline = drain_search.run()
         once_open = None
