@@ -194,7 +194,8 @@ class _Scheduler:
                 elif turn := self._next_turn(is_main=is_main):
                     self._take(turn)
                     self._lock.notify_all()
-                    state.report_best(state.names[turn.tier])
+                    # A lower tier may get worse while a higher one improves, so only the highest is shown.
+                    state.report_best(state.names[min(self._open_tiers, default=turn.tier)])
                 elif is_main and not (self._open_tiers and (self._running or awaits_kernel)):
                     return
                 else:

@@ -264,3 +264,11 @@ def test_every_open_tier_gets_its_first_bound_before_the_time_ends():
     assert [turn[1:3] for turn in search.run(Gaining, FirstBound).turns[:3]] == [
         ("bound", k) for k in range(3)
     ]
+
+
+def test_progress_shows_only_the_highest_open_tier():
+    search, reports = FakeSearch(0, 5, 5), []
+    search.progress = reports.append
+    search.run(Idle)
+    assert {tier for _, _, tier, _ in search.turns} == {1, 2}
+    assert {report.tier for report in reports} == {search.names[1]}
