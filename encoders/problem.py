@@ -43,7 +43,7 @@ _INDEX = attrgetter("index")
 
 
 @with_released_names
-@dataclass(eq=False)  # a frozen one takes several times as long to create
+@dataclass(eq=False)  # not frozen, because that slows the creation of thousands
 class PodClass:
     """Pending pods that are equivalent for every filter, score and objective. Do not modify it.
 

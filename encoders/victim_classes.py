@@ -16,17 +16,17 @@ from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.preferences import occupancy_test
 from ..framework.rules.budgets import charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
-from ..framework.rules.eviction_units import eviction_units, preemptor_nodes
+from ..framework.rules.eviction_units import eviction_units, preemptor_nodes, unit_group
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
 from ..framework.state.nominations import pod_priorities
-from ..models.checkpoints import checkpoint
+from ..models.checkpoints import checkpoint, with_checkpoints
 from ..models.extensions import attributed
 from ..models.kubernetes.queueing import UNQUEUED
 from .problem import VictimClass
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
+    from collections.abc import Callable, Collection, Hashable, Iterable
 
     from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
@@ -63,16 +63,18 @@ def preemptible_classes(
     `preemptors` has a pod of each pending class, with the nodes that pass its static filters.
     """
     victims = _preemptible_pods(cluster, state, _preemptor_reach(cluster, preemptors))
-    unit_of = {i: unit.index for unit in eviction_units(cluster) for i in unit.evicted_together}
     claims, is_occupying = _reserved_claims(state), occupancy_test(cluster)
     has_custom_tiers = bool(custom_tiers(cluster))
 
     def charged_pdbs(i: int) -> tuple[int, ...]:
         return () if cluster.pods[i].terminating else tuple(charged_budgets(cluster, i))
 
+    def unit_of(i: int) -> int | None:
+        return None if (unit := unit_group(cluster, i)) is None else unit.index
+
     def traits(i: int) -> Hashable:
         return (
-            unit_of.get(i),
+            unit_of(i),
             charged_pdbs(i),
             is_occupying(i),
             min_preemptor_priority(cluster, i),
@@ -84,7 +86,7 @@ def preemptible_classes(
     keys = list(zip([cluster.pods[i].cls for i in victims], state.node_of[victims].tolist(), strict=True))
     n_pods = Counter(keys)
     members: dict[Hashable, list[int]] = {}
-    for i, key in zip(victims, keys, strict=True):
+    for i, key in with_checkpoints(zip(victims, keys, strict=True), 1):
         members.setdefault(i if n_pods[key] == 1 else (key, traits(i)), []).append(i)
     return _victim_classes(cluster, state, members.values(), charged_pdbs, unit_of, listener)
 
@@ -103,7 +105,7 @@ def moving_classes(
         info = cluster.pods[i]
         key = node_of[i], pdbs[i], class_key(replacement), info.count_class, info.usage, claims.get(i, ())
         members.setdefault(key, []).append(i)
-    return _victim_classes(cluster, state, members.values(), pdbs.__getitem__, {}, listener)
+    return _victim_classes(cluster, state, members.values(), pdbs.__getitem__, lambda _: None, listener)
 
 
 def _preemptor_reach(cluster: Cluster, preemptors: Iterable[tuple[int, Bools]]) -> _PreemptorReach:
@@ -162,7 +164,7 @@ def _victim_classes(
     state: State,
     members: Collection[list[int]],
     pdbs_of: Callable[[int], tuple[int, ...]],
-    unit_of: Mapping[int, int],
+    unit_of: Callable[[int], int | None],
     listener: ProgressListener,
 ) -> tuple[VictimClass, ...]:
     """Build a class from each list of equivalent pods, with the most recently started pod first."""
@@ -186,7 +188,7 @@ def _victim_classes(
                 terminating=first.terminating,
                 min_priority_to_violate_pdb=first.min_priority_to_violate_pdb,
                 pdb_indices=pdbs_of(i),
-                unit=unit_of.get(i),
+                unit=unit_of(i),
             )
         )
     return tuple(classes)

@@ -132,7 +132,7 @@ class Counters:
         return counts
 
     def change(self, count_class: int, n: int, by: int, alive_by: int) -> None:
-        """Change the number of a count class's pods on node n `by` some, and of those not terminating."""
+        """Add `by` to a count class's pods on node n, and `alive_by` to those that are not terminating."""
         for key in self._keys_by_class.get(count_class, ()):
             counts, weights, bin_of_node, excludes_terminating = self._counters[key]
             if difference := alive_by if excludes_terminating else by:

@@ -14,7 +14,7 @@ from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import State
-from ...solver.plans.apply import apply_moves, deallocate, fits, new_allocations
+from ...solver.plans.apply import apply_move, deallocate, fits, new_allocations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.preemptors import preemptor_by_victim
@@ -97,7 +97,7 @@ def _possible_moves(solved: SolvedRound, moves: Sequence[Move]) -> tuple[list[Mo
         if isinstance(move, Deallocate):
             applied += deallocate(cluster, state, [move.claim])
         elif not isinstance(move, Bind) or fits(cluster, state, move.pod, move.node, devices):
-            apply_moves(cluster, state, [move], devices)
+            apply_move(cluster, state, move, devices)
             applied.append(move)
     return applied, state
 

@@ -15,7 +15,7 @@ from ...framework.planning.packing import choose_node, first_node
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ..model.device_solution import allocate_devices
-from ..plans.apply import apply_moves, fits, new_allocations
+from ..plans.apply import apply_move, apply_moves, fits, new_allocations
 from ..plans.nominations import derive_nominations
 from ..plans.preemptors import preemptor_by_victim
 from .assignment import Assignment
@@ -103,7 +103,7 @@ def bind_fitting_pods(
             continue
         move = Bind(i, node)
         # The allocator picks the devices, because any that were meant for this pod may have gone to others.
-        apply_moves(cluster, state, [move])
+        apply_move(cluster, state, move)
         bindings.append(move)
     return bindings
 
@@ -124,7 +124,7 @@ def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str
                 continue
             if isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen_devices):
                 continue
-            apply_moves(cluster, state, [move], chosen_devices)
+            apply_move(cluster, state, move, chosen_devices)
             retained.append(move)
         evicted = pods_leaving(retained)
         wasted = {v for v, p in preemptor_by_victim(cluster, retained).items() if p is None}

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.state.moves import Bind, Deallocate
 from ...framework.state.state import NO_ALLOCATIONS, State
-from ..plans.apply import apply_moves, deallocate, fits, new_allocations
+from ..plans.apply import apply_move, deallocate, fits, new_allocations
 from ..plans.outcome import Outcome
 from ..plans.replay import inadmissible
 
@@ -57,7 +57,7 @@ def apply_with_retries(
             elif isinstance(move, Bind) and not fits(cluster, state, move.pod, move.node, chosen):
                 rejected.append(move)
             else:
-                apply_moves(cluster, state, [move], chosen)
+                apply_move(cluster, state, move, chosen)
                 applied.append(move)
         no_progress = len(rejected) == len(waiting)
         if not rejected or no_progress:

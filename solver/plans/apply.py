@@ -36,7 +36,9 @@ def apply_moves(
         apply_move(cluster, state, move, chosen)
 
 
-def apply_move(cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation]) -> None:
+def apply_move(
+    cluster: Cluster, state: State, move: Move, chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
+) -> None:
     """Apply a move that is known to be possible."""
     checkpoint(_STEP_WORK)
     if isinstance(move, Bind):  # an inner loop: faster than matching a pattern

@@ -29,7 +29,7 @@ from ...models.plan import (
     Unschedulable,
 )
 from ..deadline import NEVER, Deadline, peek_clock
-from .apply import apply_moves
+from .apply import apply_move
 from .bound import Bound, tiers_of
 from .device_allocations import allocation_documents
 from .nominations import with_roles
@@ -251,5 +251,5 @@ def _skews_at_binding(
             for k, constraint in enumerate(fallen_back_constraints(cluster, move.pod)):
                 counts = domain_counts(cluster, state, move.pod, constraint)
                 skews[move.pod, k] = counts.skew(move.node, 1 if constraint.self_match else 0)
-        apply_moves(cluster, state, [move], outcome.allocations)
+        apply_move(cluster, state, move, outcome.allocations)
     return skews

@@ -8,7 +8,7 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.index.caches import Dependency, cached
 from ...framework.state.moves import Bind, Deallocate, Leave, bound_nodes
 from ...framework.state.state import State
-from .apply import apply_moves
+from .apply import apply_move
 from .outcome import Outcome
 from .preemptors import preemptor_by_victim
 
@@ -56,7 +56,7 @@ def derive_nominations(
                 if not framework.filter_node(without_evictions, move.pod, move.node).ok:
                     nominated.add(move.pod)
             if isinstance(move, Bind | Deallocate):
-                apply_moves(cluster, without_evictions, [move], allocations)
+                apply_move(cluster, without_evictions, move, allocations)
     placed = bound_nodes(moves)
     preemptor_of = preemptor_by_victim(cluster, moves, frozenset(nominated))
     victims: dict[int, list[int]] = {pod: [] for pod in placed if pod in nominated}

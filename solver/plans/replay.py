@@ -165,7 +165,7 @@ def _bind(
     status = framework_for(cluster, pod).filter_node(state, pod, node)
     if not status.ok:
         return f"binds {key} to {cluster.node_names[node]}: {status.plugin}: {status.message}"
-    # Only a pod that needs devices has any.
+    # This is empty unless the pod needs devices.
     unallocated = () if state.claims is None else unallocated_claims(cluster, state, pod)
     if unallocated and (refused := device_rejection(cluster, state, pod, node, chosen)):
         return f"binds {key} to {cluster.node_names[node]} with {refused}"

@@ -21,7 +21,7 @@ from ...framework.state.state import NO_ALLOCATIONS, State
 from ..deadline import NEVER
 from ..ordering.assignment import Assignment
 from ..ordering.sequencer import Sequencer
-from ..plans.apply import apply_moves, device_rejection
+from ..plans.apply import apply_move, apply_moves, device_rejection
 from .candidate import apply_by_bisection
 
 if TYPE_CHECKING:
@@ -195,7 +195,7 @@ class _NodeCheck:
         for pod in self._new.get(node, ()):
             status = framework_for(cluster, pod).filter_node(state, pod, node)
             if status.ok and not (chosen and device_rejection(cluster, state, pod, node, chosen)):
-                apply_moves(cluster, state, [Bind(pod, node)], chosen)
+                apply_move(cluster, state, Bind(pod, node), chosen)
             elif status.plugin == names.POD_TOPOLOGY_SPREAD:
                 state.place(pod, node)
             else:

@@ -14,7 +14,7 @@ from ...encoders import ENCODERS
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.moves import Bind, Leave
 from ...models.extensions import ACTIVE
-from ..plans.apply import apply_moves, fits
+from ..plans.apply import apply_move, apply_moves, fits
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -59,7 +59,7 @@ def _all_fit(state: State, pods: Sequence[int], node: int) -> bool:
     for pod in pods:
         if not fits(state.cluster, state, pod, node):
             break
-        apply_moves(state.cluster, state, [Bind(pod, node)])
+        apply_move(state.cluster, state, Bind(pod, node))
         bound.append(pod)
     for pod in reversed(bound):
         state.take_back(pod)

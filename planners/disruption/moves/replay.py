@@ -16,7 +16,7 @@ from ....framework.rules.movable import DESCRIPTIONS
 from ....framework.state.moves import Bind, Cordon, Deallocate, Leave, Mark, Uncordon
 from ....framework.state.state import State
 from ....models.progress import ProgressListener, ignore_progress
-from ....solver.plans.apply import apply_moves
+from ....solver.plans.apply import apply_move
 from ....solver.plans.replay import ReplayFailure
 
 if TYPE_CHECKING:
@@ -261,7 +261,7 @@ class _ReplayState:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
         if rejection := self._rules.why_binding_refused(state, pod, node, self._uncordoned):
             return f"{action}, where {rejection}"
-        apply_moves(cluster, state, [Bind(pod, node)])
+        apply_move(cluster, state, Bind(pod, node))
         del self._in_transit[pod]
         self._below_quorum |= self._rules.below_quorum(state, [pod])
         return ""
@@ -273,7 +273,7 @@ class _ReplayState:
         status = framework_for(self._cluster, pod).filter_node(self.state, pod, node)
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
-        apply_moves(self._cluster, self.state, [Bind(pod, node)])
+        apply_move(self._cluster, self.state, Bind(pod, node))
         self._waiting.remove(pod)
         self._admitted.add(pod)
         return ""

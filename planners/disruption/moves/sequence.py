@@ -16,7 +16,7 @@ from ....framework.planning.depth_first import DfsResult, Verdict, depth_first
 from ....framework.planning.moves.batches import BatchMover, remove_pod
 from ....framework.planning.order_space import OrderSpace, Position
 from ....framework.state.moves import Bind, Move
-from ....solver.plans.apply import apply_moves, fits
+from ....solver.plans.apply import apply_move, fits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -97,7 +97,7 @@ class Targets(OrderSpace):
         rules, state = self.rules, after.state
         if not may_bind(rules, state, pod, node, self.uncordoned(after)):
             return None
-        apply_moves(rules.cluster, state, [Bind(pod, node)])
+        apply_move(rules.cluster, state, Bind(pod, node))
         # The groups of the input's pending pods are checked on the final state only.
         bound = rules.replacements & {*after.below_quorum, pod}
         return after._replace(below_quorum=rules.below_quorum(state, bound))

@@ -19,7 +19,7 @@ from ....framework.state.moves import Bind, bound_nodes, pods_leaving
 from ....solver.deadline import NEVER
 from ....solver.ordering.components import relations_of
 from ....solver.ordering.greedy_order import Batch, GreedyPass
-from ....solver.plans.apply import apply_moves, fits
+from ....solver.plans.apply import apply_move, apply_moves, fits
 from ..moves.sequence import may_bind
 from .assignment import Relocations, targets_of
 
@@ -161,14 +161,14 @@ class MoveOrder(GreedyPass):
         )
         places[self.targets.class_of[pod], node] -= 1
         placed = [pod]
-        apply_moves(rules.cluster, state, [Bind(pod, node)])
+        apply_move(rules.cluster, state, Bind(pod, node))
         for class_index, target in places.elements():
             other = next(
                 (i for i in (*self._unbound[class_index], *self._pending[class_index]) if i not in placed),
                 None,
             )
             if other is not None and may_bind(rules, state, other, target):
-                apply_moves(rules.cluster, state, [Bind(other, target)])
+                apply_move(rules.cluster, state, Bind(other, target))
                 placed.append(other)
         complete = not rules.below_quorum(state, [pod])
         for i in reversed(placed):
