@@ -32,6 +32,9 @@ from .master_state import (
 # The columns of a block up to this size are visited in their stored order, and those of larger ones in a
 # random order.
 _SMALL_BLOCK: Final = 16
+# A sweep visits at most this many runs of consecutive blocks or variables. In a larger program, a fully
+# random order would miss the processor's cache at every step.
+_MAX_RUNS: Final = 8192
 
 
 def random_below(m: MasterArrays, count: int) -> int:
@@ -192,14 +195,17 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     """Visit all blocks and free variables in random order and update the multipliers, `sweeps` times."""
     blocks = len(m.block_start) - 1
     count = blocks + len(m.free_variables)
+    length = 1 + count // _MAX_RUNS
+    n_runs = (count + length - 1) // length
     for number in range(sweeps):
-        position, stride = random_below(m, count), _stride(m, count)
-        for _ in range(count):
-            position = wrap(position + stride, count)
-            if position < blocks:
-                _balance_block(m, position)
-            else:
-                _balance_variable(m, m.free_variables[position - blocks])
+        run, stride = random_below(m, n_runs), _stride(m, n_runs)
+        for _ in range(n_runs):
+            run = wrap(run + stride, n_runs)
+            for position in range(run * length, min((run + 1) * length, count)):
+                if position < blocks:
+                    _balance_block(m, position)
+                else:
+                    _balance_variable(m, m.free_variables[position - blocks])
         for row in range(len(m.unclipped_dual)):
             multiplier = dual_value(m, row)
             m.unclipped_dual[row] += multiplier - m.multiplier[row]
