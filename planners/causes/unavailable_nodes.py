@@ -80,8 +80,8 @@ def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools)
         fails = plugin.filter_passed(data, state, i, candidates) != 0
         if plugin.name in TAINT_FILTERS:
             rejected |= fails
-        else:
-            candidates = candidates & ~fails
+        elif not (candidates := candidates & ~fails).any():
+            break
     return candidates & rejected
 
 
