@@ -348,19 +348,21 @@ class RoundRun:
         self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
     ) -> RoundResult:
         """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
-        methods, end = result.methods, self._time.end_of_waiting(result.valuation)
+        end = self._time.end_of_waiting(result.valuation)
 
         def take(answer: BoundsSoFar) -> None:
             nonlocal result
-            bounds, notes, statistics = answer
+            bounds, notes, _ = answer
             report(notes)
-            result = replace(result, bounds=bounds, methods=(*methods, statistics) if task else methods)
+            result = replace(result, bounds=bounds)
 
         try:
             answer = None
             if task and not self._interrupted:
                 if answer := task.last_report(end):
                     take(answer)
+                    *_, statistics = answer
+                    result = replace(result, methods=(*result.methods, statistics))
                 self._audit.seconds = min(self._audit.seconds, end.remaining)
             if not (self._interrupted or (answer and is_current)):
                 work = self._last_work(result)
