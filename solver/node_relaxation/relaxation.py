@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 import numpy as np
 
+from ..deadline import peek_clock
 from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster
@@ -127,7 +128,10 @@ def _is_refining_futile(search: _TierSearch, gap_before: float) -> bool:
 
 
 class NodeRelaxation:
-    """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`."""
+    """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`.
+
+    `iteration_seconds` is how long the latest iteration took to reach its bound, or its deadline.
+    """
 
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
         self.model = model
@@ -137,6 +141,7 @@ class NodeRelaxation:
         self._searches: dict[int, _TierSearch] = {}
         self._dual_bounds: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
+        self.iteration_seconds = 0.0
 
     def bound(self, given: Sequence[int]) -> int:
         """Return the best known bound on a tier's cost. Any thread may call this."""
@@ -323,9 +328,11 @@ class NodeRelaxation:
         A knapsack that reaches its work limit contributes only a bound on its optimum. The master's
         `knapsack_gap` is by how much the tier's bound could rise if they were all solved.
         """
-        master = search.master
+        master, start = search.master, peek_clock()
         master.approach_optimum(_QUICK_EFFORT // 2, self._random, overrun)
-        if (dual_bound := master.price(_QUICK_EFFORT, overrun)) is None:
+        dual_bound = master.price(_QUICK_EFFORT, overrun)
+        self.iteration_seconds = peek_clock() - start
+        if dual_bound is None:
             return
         search.iterations += 1
         estimate = dual_bound.value(master.given) + master.knapsack_gap

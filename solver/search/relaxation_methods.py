@@ -84,11 +84,12 @@ class ColumnGeneration(RelaxedMethod):
         self._unavailable = False  # whether the kernel will never be there
 
     def applies(self, tier: int) -> bool:
-        """Whether the problem has a model of the tier, and its relaxation exists or can be built now."""
-        is_built = self._problem.relaxation(tier) is not None
-        if not is_built and (self._unavailable or is_compiling()):
-            return False
-        return self._problem.has_model_for(tier)
+        """Whether the tier has a model, whose relaxation can be built now or has time for an iteration."""
+        if (relaxation := self._problem.relaxation(tier)) is None:
+            can_run = not (self._unavailable or is_compiling())
+        else:
+            can_run = relaxation.iteration_seconds <= _ITERATION_SHARE * self.state.deadline.remaining
+        return can_run and self._problem.has_model_for(tier)
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the tier lacks a first bound, or its bound lags behind the dives."""

@@ -105,3 +105,17 @@ def test_neighbourhood_search_attains_a_known_bound(monkeypatch):
 
 def test_no_method_runs_after_ctrl_c():
     assert value_and_bound(interrupted=True) == UNCHANGED
+
+
+@pytest.mark.parametrize("iteration_seconds, bound", [(0.1, 5), (0.9, 6)])
+def test_column_generation_starts_only_an_iteration_that_can_finish(iteration_seconds, bound, monkeypatch):
+    run = LocalSearchMethod.run
+
+    def run_and_start_relaxation(method, *arguments):
+        run(method, *arguments)
+        method._arrays.start_relaxation().iteration_seconds = iteration_seconds  # noqa: SLF001
+        return False
+
+    only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
+    monkeypatch.setattr(LocalSearchMethod, "run", run_and_start_relaxation)
+    assert value_and_bound()[1] == bound
