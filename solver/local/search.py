@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.memory import collection_paused
-from ..arrays.model import Assignment
+from ..arrays.model import OUT, Assignment
 from ..deadline import Deadline, expiring_when
 from .state import Items, build_state, usable_nodes
 from .walk import Solution, TierItems, Walk
@@ -116,6 +116,21 @@ class LocalSearch:
         """
         with self._walk() as (walk, pinned):
             return self._offer(walk.adopt(self._with_pinned(hint), costs_to_match, deadline), pinned)
+
+    def combine(self, other: Assignment, costs_to_match: Sequence[int], deadline: Deadline) -> bool:
+        """Match the costs of an assignment that is better in the last of those tiers; return whether it did.
+
+        Only the classes of which it has more pods there take their nodes from it, so the best solution keeps
+        most of its lead in the lower tiers.
+        """
+        if (best := self.best) is None:
+            return False
+        own, item_class = best.assignment, self.model.item_class
+        items = self._items.affecting_tier[len(costs_to_match)]
+        surplus = (other.nodes[items] != OUT).astype(np.int64) - (own.nodes[items] != OUT)
+        is_taken = np.bincount(item_class[items], surplus, len(self.model.class_size))[item_class] > 0
+        hint = Assignment(*(np.where(is_taken, new, old) for new, old in zip(other, own, strict=True)))
+        return bool(is_taken.any()) and self.adopt(hint, costs_to_match, deadline)
 
     def improve(self, tier: int, deadline: Deadline) -> bool:
         """Search one tier of the best solution, until another thread beats it; return whether that gained."""

@@ -32,6 +32,7 @@ from ..ordering.decoding import apply_and_fill, salvage
 from ..plans.apply import new_allocations
 from ..plans.bound import Bound, Source
 from ..work import is_metering
+from .scheduler import search_lock_released
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -108,10 +109,10 @@ def bound_open_tiers(
     spent = {k: 0.0 for k in range(len(names)) if gap(k)}
     turn_seconds = _BOUNDING_TURN * deadline.remaining / max(len(spent), 1)
 
-    def urgency(k: int) -> tuple[bool, bool, float]:
-        """Prefer an open tier without a first bound, and then the largest gap for each second so far."""
+    def urgency(k: int) -> tuple[bool, bool, bool, float]:
+        """Prefer a first bound, above all for the highest open tier, and then the largest gap per second."""
         lacks_bound = not spent[k] and not relaxation.has_first_bound(costs[:k])
-        return gap(k) > 0, lacks_bound, gap(k) / (spent[k] + turn_seconds)
+        return gap(k) > 0, lacks_bound, lacks_bound and k == min(spent), gap(k) / (spent[k] + turn_seconds)
 
     while spent and not deadline.expired and gap(k := max(spent, key=urgency)):
         begin = monotonic()
@@ -197,6 +198,18 @@ class ArraySearch:
             self.relaxation = NodeRelaxation(local.model, kernel, state.options.seed)
             local.prices = self.relaxation.capacity_prices
         return self.relaxation
+
+    def catch_up_with(self, outcome: Outcome, costs: Sequence[int]) -> None:
+        """Try to reach a better outcome's costs from local search's own solution, one tier after another."""
+        if (local := self.local) is None or not self.has_constructed:
+            return
+        other, targets = assignment_of(local.model, outcome), self.array_costs(costs)
+        deadline = Deadline.after(self._state.sweep_seconds)
+        with search_lock_released():
+            for tier in range(1, len(targets) + 1):
+                is_behind = local.best is not None and local.best.costs[:tier] > targets[:tier]
+                if is_behind and not local.combine(other, targets[:tier], deadline):
+                    return
 
     def array_costs(self, costs: Sequence[int]) -> tuple[int, ...]:
         """Convert the incumbent's costs of the first tiers to those of the array model."""

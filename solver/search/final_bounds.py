@@ -72,7 +72,7 @@ class FinalBounds(NamedTuple):
         tiers = tiers_of(incumbent.valuation, incumbent.bounds())
         has_time = self.options.tiers is None and not deadline.expired
         if has_time and not all(tier.proven for tier in tiers) and not custom_tiers(self.cluster):
-            if any(tier.proven and tier.proof == "solver only" for tier in tiers):
+            if audit.has_time and any(tier.proven and tier.proof == "solver only" for tier in tiers):
                 yield from self._raising(deadline, _FIRST_BOUNDS_SHARE, only_first_bounds=True)
                 yield from self._certifying()
             yield from self._raising(deadline, _RAISING_SHARE if audit.has_time and not is_metering() else 1)

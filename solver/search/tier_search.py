@@ -188,17 +188,27 @@ class RoundSearch:
 
     def _between_turns(self) -> None:
         """Take in greedy's outcome if it has arrived, and check new bounds."""
-        state = self.state
         if self.baseline is not None:
             with uninterrupted():
                 if self._awaits_baseline and not self.baseline.is_busy():
                     self._awaits_baseline = False
-                    outcome, value = self.baseline.result()
-                    if value.costs < state.costs:
-                        self._consider(outcome)
-                        state.refresh_costs()
+                    self._take_in(*self.baseline.result())
             self._update_deadline()
         self._check_bounds()
+
+    def _take_in(self, outcome: Outcome, value: ObjectiveVector) -> None:
+        """Start again from greedy's outcome if it is better, unless local search can catch up with it.
+
+        Greedy may lead by one pod in a high tier, and be thousands of evictions behind in the next.
+        """
+        state = self.state
+        if value.costs >= state.costs:
+            return
+        with containing_errors():
+            self._arrays.catch_up_with(outcome, value.costs)
+        if value.costs < state.refresh_costs():
+            self._consider(outcome)
+            state.refresh_costs()
 
     def _check_bounds(self, *, is_last: bool = False) -> None:
         self._audit.relaxation = self._arrays.relaxation

@@ -13,6 +13,7 @@ from kubestow.solver import timetable
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search
+from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.proofs import prover
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.final_bounds import FinalBounds
@@ -96,3 +97,19 @@ def test_an_open_tier_gets_a_first_bound_before_the_certifier_can_use_up_the_tim
     pods = (pod(f"p{k}").req(cpu=f"{1900 + k}m") for k in range(7))
     ks.solve(cluster(*nodes, *pods, pod("huge").priority(9).req(cpu="9")), workers=2, time_limit=600)
     assert bounds[0] < 7
+
+
+def test_the_highest_open_tier_gets_the_first_bound_although_its_gap_is_smaller(monkeypatch):
+    tiers, improve = [], NodeRelaxation.improve
+
+    def recording(relaxation, given, *arguments):
+        tiers.append(relaxation.model.costs.names[len(given)])
+        return improve(relaxation, given, *arguments)
+
+    monkeypatch.setattr(timetable, "_OVERLAP_SECONDS", 1_000)
+    monkeypatch.setattr(NodeRelaxation, "improve", recording)
+    nodes = (node(name, cpu="4") for name in "ab")
+    high = (pod(f"high-{k}").priority(9).req(cpu=f"{1900 + k}m") for k in range(5))
+    low = (pod(f"low-{k}").req(cpu=f"{1800 + k}m") for k in range(7))
+    ks.solve(cluster(*nodes, *high, *low), workers=2, time_limit=600)
+    assert tiers[0] == "scheduled[priority=9]"
