@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from .greedy_pace import GreedyPace
 from .lateness import ShortLimitNotice, clearly_exceeds
@@ -18,6 +18,9 @@ if TYPE_CHECKING:
     from .plans.objective import ObjectiveVector
     from .plans.outcome import Outcome
     from .timetable import Timetable
+
+WAITING_PHASE: Final = "waiting for greedy"
+"""The wait for greedy's process, as named in the progress line and in the note about a late run."""
 
 
 class GreedyResult(NamedTuple):
@@ -72,7 +75,8 @@ class BaselineRun:
     def result(self) -> GreedyResult:
         """Wait for greedy's result. It is computed here if there is no other process, or that was lost."""
         while self._result is None and self.task is not None:
-            with self._stages.charging("waiting for greedy"):
+            self._listener(WAITING_PHASE)
+            with self._stages.charging(WAITING_PHASE):
                 if not self._receive(self.task):
                     break
         if self._result is None:

@@ -26,7 +26,7 @@ from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import FINISHING_PHASE, ignore_progress
 from .backends.interrupts import run_to_the_end
-from .baseline_run import BaselineRun, GreedyResult
+from .baseline_run import WAITING_PHASE, BaselineRun, GreedyResult
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
@@ -196,7 +196,8 @@ class RoundRun:
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
         """Return the plan that greedy's process has built and replayed."""
         outcome = self.baseline.result().outcome
-        with self._stages.charging("waiting for greedy"), collection_paused():
+        self._listener(WAITING_PHASE)
+        with self._stages.charging(WAITING_PHASE), collection_paused():
             if (plan := run_to_the_end(task.receive)[0]) is None:
                 return with_unmet(self.greedy())
             seconds = round(self._loading_seconds + self._indexing_seconds + plan.stats.wall_seconds, 3)

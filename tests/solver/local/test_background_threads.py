@@ -72,6 +72,14 @@ def test_late_baseline_equals_greedy_alone(is_lost, monkeypatch):
     assert optimal.vector() <= greedy.vector()
 
 
+def test_the_progress_line_names_the_wait_for_greedy(monkeypatch):
+    only_methods(monkeypatch)
+    monkeypatch.setattr(BackgroundTask, "is_busy", True)  # so its result is not taken in earlier
+    phases = []
+    api.solve(SNAPSHOT, THREE_WORKERS, watch=lambda phase, *_: phases.append(phase))
+    assert "waiting for greedy" in phases
+
+
 def test_ctrl_c_after_greedy_keeps_the_plan(threads, monkeypatch):
     end_search_early(monkeypatch)
     plan = api.solve(SNAPSHOT, THREE_WORKERS)
