@@ -128,10 +128,7 @@ def _is_refining_futile(search: _TierSearch, gap_before: float) -> bool:
 
 
 class NodeRelaxation:
-    """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`.
-
-    `iteration_seconds` is how long the latest iteration took to reach its bound, or its deadline.
-    """
+    """The relaxation of one scheduling round. Its dictionaries are indexed by `len(given)`."""
 
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
         self.model = model
@@ -141,7 +138,8 @@ class NodeRelaxation:
         self._searches: dict[int, _TierSearch] = {}
         self._dual_bounds: dict[int, list[DualBound]] = {}
         self._capacity_prices: dict[int, FloatMatrix] = {}
-        self.iteration_seconds = 0.0
+        self._iteration_seconds: dict[int, float] = {}
+        self._linear_iteration_seconds = 0.0
 
     def bound(self, given: Sequence[int]) -> int:
         """Return the best known bound on a tier's cost. Any thread may call this."""
@@ -159,6 +157,10 @@ class NodeRelaxation:
     def best_dual_bound(self, given: Sequence[int]) -> DualBound | None:
         """Return a tier's best dual bound."""
         return max(self._dual_bounds.get(len(given), ()), key=lambda each: each.value(given), default=None)
+
+    def iteration_seconds(self, given: Sequence[int]) -> float:
+        """Return the time of a tier's latest iteration, or before its first, that of any linear form."""
+        return self._iteration_seconds.get(len(given), self._linear_iteration_seconds)
 
     def has_first_bound(self, given: Sequence[int]) -> bool:
         """Whether a tier's linear form is nearly solved. Its bound is of no use before that."""
@@ -331,7 +333,9 @@ class NodeRelaxation:
         master, start = search.master, peek_clock()
         master.approach_optimum(_QUICK_EFFORT // 2, self._random, overrun)
         dual_bound = master.price(_QUICK_EFFORT, overrun)
-        self.iteration_seconds = peek_clock() - start
+        self._iteration_seconds[len(master.given)] = seconds = peek_clock() - start
+        if search.patterns is None:
+            self._linear_iteration_seconds = seconds
         if dual_bound is None:
             return
         search.iterations += 1

@@ -85,11 +85,13 @@ class ColumnGeneration(RelaxedMethod):
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has a model, whose relaxation can be built now or has time for an iteration."""
-        if (relaxation := self._problem.relaxation(tier)) is None:
-            can_run = not (self._unavailable or is_compiling())
-        else:
-            can_run = relaxation.iteration_seconds <= _ITERATION_SHARE * self.state.deadline.remaining
-        return can_run and self._problem.has_model_for(tier)
+        problem = self._problem
+        if (relaxation := problem.relaxation(tier)) is None:
+            return not (self._unavailable or is_compiling()) and problem.has_model_for(tier)
+        max_seconds = _ITERATION_SHARE * self.state.deadline.remaining
+        return problem.has_model_for(tier) and (
+            relaxation.iteration_seconds(problem.costs(tier)[:-1]) <= max_seconds
+        )
 
     def is_urgent(self, tier: int) -> bool:
         """Whether the tier lacks a first bound, or its bound lags behind the dives."""

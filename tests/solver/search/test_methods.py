@@ -5,15 +5,23 @@ from dataclasses import replace
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
+from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models import tiers
+from kubestow.solver.arrays.decoding import assignment_of
+from kubestow.solver.deadline import NEVER, use_clock
+from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.node_relaxation.pattern_master import PatternMaster
+from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.ordering.decoding import apply_and_fill
 from kubestow.solver.plans.bound import Source
+from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search import exact
 from kubestow.solver.search.array_methods import LocalSearchMethod
+from kubestow.solver.search.array_search import new_relaxation
 from kubestow.solver.search.construction import Construction
 from kubestow.solver.search.exact import LinearRelaxation, Neighbourhoods, WholeModel
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
@@ -109,13 +117,36 @@ def test_no_method_runs_after_ctrl_c():
 
 @pytest.mark.parametrize("iteration_seconds, bound", [(0.1, 5), (0.9, 6)])
 def test_column_generation_starts_only_an_iteration_that_can_finish(iteration_seconds, bound, monkeypatch):
-    run = LocalSearchMethod.run
-
-    def run_and_start_relaxation(method, *arguments):
-        run(method, *arguments)
-        method._arrays.start_relaxation().iteration_seconds = iteration_seconds  # noqa: SLF001
-        return False
-
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
-    monkeypatch.setattr(LocalSearchMethod, "run", run_and_start_relaxation)
+    monkeypatch.setattr(NodeRelaxation, "iteration_seconds", lambda *_: iteration_seconds)
+    monkeypatch.setattr(ColumnGeneration, "run", build_relaxation_first(ColumnGeneration.run))
     assert value_and_bound()[1] == bound
+
+
+def build_relaxation_first(run):
+    """Wrap `ColumnGeneration.run`, so that its first turn only builds the relaxation."""
+
+    def wrapped(method, tier, deadline):
+        problem = method._problem  # noqa: SLF001
+        if problem.relaxation(tier) is None:
+            return problem.start_relaxation(tier) is not None
+        return run(method, tier, deadline)
+
+    return wrapped
+
+
+def test_a_slow_pattern_form_does_not_count_against_other_tiers(monkeypatch):
+    ensure_compiled(relaxation_kernel)
+    nodes = [node(name, cpu="3") for name in "ab"]
+    snapshot = cluster(nodes, pod("high").req(cpu="2").priority(9).times(3), pod("low").req(cpu="1").times(4))
+    relaxation = new_relaxation(build_problem(build_cluster(snapshot)), 0, NEVER)
+    now, price = [0.0], PatternMaster.price
+
+    def slow_price(*arguments):
+        now[0] += 100
+        return price(*arguments)
+
+    monkeypatch.setattr(PatternMaster, "price", slow_price)
+    with use_clock(lambda: now[0]):
+        relaxation.improve((), 3, assignment_of(relaxation.model, Outcome()), NEVER)
+    assert (relaxation.iteration_seconds(()), relaxation.iteration_seconds((1,))) == (100, 0)
