@@ -24,6 +24,7 @@ from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
 from ...timetable import PlannerTimetable
 from ..premises import purchase_premises
 from ..purchase_tiers import bought_nodes, purchase_tiers
+from .master import PRICE
 from .owned import owned_nodes, remaining_offers
 from .repairs import node_repairs
 from .search import PurchaseResult, search
@@ -31,7 +32,7 @@ from .trial import ProvisioningProblem
 from .unhelped import offer_rejections
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Iterator, Mapping
 
     from ....models.inputs.purchases import Catalogue
     from ....models.progress import ProgressListener
@@ -89,9 +90,8 @@ def provision(
         watch(FINISHING_PHASE)
         with collection_paused():
             answer = _document(snapshot, provisioning, result, max_price, owned, timetable)
-        return answer.model_copy(
-            update={"seconds": round(waited + timetable.elapsed, 3), "notes": timetable.notes()}
-        )
+        notes = *_price_of_most_pods(result), *timetable.notes()
+        return answer.model_copy(update={"seconds": round(waited + timetable.elapsed, 3), "notes": notes})
 
     def try_proposal(proposal: Proposal) -> Provision | None:
         better = result.improved_by(proposal.purchase, proposal.targets, TRIAL_SECONDS)
@@ -105,6 +105,18 @@ def provision(
         timetable.end_search()
         premises = purchase_premises(provisioning, max_price)
         return with_certificates(document(result), snapshot, premises, 0, options.time_limit, try_proposal)
+
+
+def _price_of_most_pods(result: PurchaseResult) -> Iterator[str]:
+    """Yield a note if the price has a higher bound for the most pods than for those of the best plan."""
+    if result.state is None or result.state.places_max_pods:
+        return
+    n_pods, price = result.state.bounds_of_most_pods()
+    if price > result.bounds[PRICE].value:
+        yield (
+            f"placing all {n_pods} pods that may fit costs at least {price / PRICE_SCALE:g}; the price tier "
+            f"has a weaker bound, because that applies to placing {sum(result.best.placed_by_level)}"
+        )
 
 
 def _document(

@@ -243,8 +243,9 @@ class PurchaseLocalSearch(_PurchaseMethod):
             local.start_from(self._starts.pop(), Deadline.after(min(budget, self.first_budget(tier))), end)
         else:
             deadline = min(Deadline.after(budget), state.deadline)
-            if not state.places_max_pods:  # starting over from the best packing adds nodes for unplaced pods
-                local.start_from(local.best, deadline.fraction(_PLACING_SHARE), end)
+            placing, may_gain = deadline.fraction(_PLACING_SHARE), not state.places_max_pods
+            while may_gain:  # starting over from the best packing adds nodes for unplaced pods
+                may_gain = local.start_from(local.best, placing, end) and not placing.expired
             # `bound` reads only the costs of the tiers above the one that it is asked for.
             lower_bounds = state.bound(PRICE, state.costs), state.bound(NEW_NODES_TIER, state.costs)
             has_exchanges_left = local.exchange_nodes(lower_bounds, deadline)

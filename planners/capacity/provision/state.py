@@ -31,7 +31,7 @@ from .count_limits import CountLimits
 from .covering import Covering
 from .daemon_nodes import nodes_for_daemons
 from .local_search import PurchaseSearch
-from .master import PurchaseMaster
+from .master import PRICE, PurchaseMaster
 from .supply import offer_of_each_node
 from .unhelped import accepting_offers
 
@@ -108,6 +108,13 @@ class PurchaseState(BuyingState):
     def packing(self) -> Packing:
         """Return the best plan or candidate."""
         return self._candidate() or self._packing_of(self.best)
+
+    def bounds_of_most_pods(self) -> tuple[int, int]:
+        """Return the pods of a plan that reaches every level's bound, and a lower bound on its price."""
+        costs: list[int] = []
+        for name in self.supply.level_tiers:
+            costs.append(-self.bound(name, costs))
+        return -sum(costs), self.bound(PRICE, costs)
 
     def _packing_of(self, evaluation: PurchaseEvaluation) -> Packing:
         return self.supply.packing_of_plan(evaluation.counts, evaluation.plan.placed())
