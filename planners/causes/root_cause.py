@@ -44,6 +44,7 @@ from .unavailable_nodes import (
     fitting_but_for_issues,
     likeliest_host,
     node_issues,
+    passing_among,
     reserving_taint,
     unreserved_with_issues,
 )
@@ -150,10 +151,10 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     if rejection is not None:
         return RootCause("quota", rejection.message)
     allowed = np.ones(cluster.n_nodes, dtype=np.bool_) if among is None else among
-    if not allowed.any():
+    if among is not None and not among.any():
         return RootCause("nodes", "no other node is left")
     nodes = allowed if cycle.excluded_nodes is None else allowed & ~cycle.excluded_nodes
-    if not nodes.any():  # PreFilter limited the pod to nodes with certain names
+    if not np.count_nonzero(nodes):  # PreFilter limited the pod to nodes with certain names
         if cycle.excluded_nodes is not None and cycle.excluded_nodes.all():
             return RootCause("nodes", "the node that they name does not exist")
         return _confined(cluster, i, "") or RootCause("pinned", "they can run only on their own node")
@@ -163,8 +164,7 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     for plugin, data in sorted(cycle.active_filters, key=lambda entry: _rank(entry[0])):
         if plugin.name not in _PERMANENT and (label := missing_topology_label(cluster, i, active, nodes)):
             return RootCause("nodes", label)
-        passing = nodes & (plugin.filter_passed(data, state, i, nodes) == 0)
-        if passing.any():
+        if np.count_nonzero(passing := passing_among(plugin, data, state, i, nodes)):
             if plugin.name == names.NODE_RESOURCES_FIT:
                 full = data, nodes & ~passing
             nodes = passing
@@ -179,11 +179,11 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
             cause = _cause_of(plugin, data, state, i, nodes)
             if full and cause.text.startswith(_POD_AFFINITY):
                 requests, full_nodes = full
-                if (allowed := full_nodes & (plugin.filter_passed(data, state, i, full_nodes) == 0)).any():
+                if (allowed := passing_among(plugin, data, state, i, full_nodes)).any():
                     shortage = _shortage(requests, state, i, allowed).text
                     cause = cause._replace(text=f"{cause.text}; where it holds, {shortage}")
             return _with_unavailable_nodes(cause, state, i, suitable)
-        elif among is not None and (plugin.filter_passed(data, state, i, ~among) == 0)[~among].any():
+        elif among is not None and passing_among(plugin, data, state, i, ~among).any():
             return _confined(cluster, i, plugin.name) or _cause_of(plugin, data, state, i, nodes)
         else:
             return _cause_of(plugin, data, state, i, nodes)
@@ -224,7 +224,7 @@ def _tainted(cluster: Cluster, i: int, nodes: Bools) -> RootCause:
 def _with_unavailable_nodes(cause: RootCause, state: State, i: int, nodes: Bools) -> RootCause:
     """Add to a cause those of `nodes` that would take the pod but for their issues."""
     unavailable = fitting_but_for_issues(state.cluster, state, i, nodes)
-    if not unavailable.any():
+    if not np.count_nonzero(unavailable):
         return cause
     text, remedy = describe_issues_of_mask(state.cluster, unavailable)
     return cause._replace(text=f"{cause.text}; they would fit, but {text}", remedy=remedy or cause.remedy)

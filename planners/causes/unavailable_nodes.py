@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
+    from ...framework.plugins import FilterPlugin
     from ...framework.state.state import State
     from ...models.kubernetes.node import Taint
 
@@ -68,21 +69,28 @@ def _unreserved(cluster: Cluster, i: int) -> Bools:
 def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools) -> Bools:
     """Return the nodes `among` some that reject pod i only because of their issues."""
     candidates = among & _unreserved(cluster, i)
-    if not candidates.any():
+    if not np.count_nonzero(candidates):
         return candidates
     cycle = framework_for(cluster, i).pre_filter(state, i)
     if cycle.rejected is not None:
         return np.zeros_like(candidates)
     if cycle.excluded_nodes is not None:
         candidates &= ~cycle.excluded_nodes
-    rejected = np.zeros_like(candidates)
+    tolerated = candidates
     for plugin, data in cycle.active_filters:
-        fails = plugin.filter_passed(data, state, i, candidates) != 0
         if plugin.name in TAINT_FILTERS:
-            rejected |= fails
-        elif not (candidates := candidates & ~fails).any():
-            break
-    return candidates & rejected
+            tolerated = passing_among(plugin, data, state, i, tolerated)
+        elif not np.count_nonzero(candidates := passing_among(plugin, data, state, i, candidates)):
+            return candidates
+    return candidates & ~tolerated
+
+
+def passing_among(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bools) -> Bools:
+    """Return those of some nodes on which pod i passes a filter."""
+    if plugin.skips_rejected_nodes:
+        passes: Bools = plugin.filter_passed(data, state, i, nodes) == 0
+        return nodes & passes
+    return nodes & plugin.passing(data, state, i)
 
 
 def likeliest_host(cluster: Cluster, nodes: Bools) -> int:
