@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -43,6 +43,8 @@ class Ceiling:
         constraint. It is empty for the anti-affinity of running pods, to which no certificate refers.
     domain : int32[N]
         Each node's domain, as a number for its value of the topology `key`; -1 if the node is not counted.
+    existing_domains : bool array
+        Which domains have a counted node, in the shape of `by_domain`. It is shared.
     carriers, counted : list of int
         The classes of pending pods that must obey the limit, and those that count toward it.
     running : list of int
@@ -54,6 +56,7 @@ class Ceiling:
     name: str
     key: str
     domain: NDArray[np.int32]
+    existing_domains: Bools
     limit: int
     carriers: list[int]
     counted: list[int]
@@ -75,16 +78,12 @@ class Ceiling:
 
         The result has an extra last entry of zero, so that it can be indexed with the domain -1.
         """
-        counts = np.bincount(self.domain[nodes] + 1, minlength=self._n_domains + 2)
-        return counts[1:]
+        return np.bincount(self.domain[nodes] + 1, minlength=len(self.existing_domains) + 1)[1:]
 
-    @cached_property
-    def _n_domains(self) -> int:
-        return int(self.domain.max()) + 1
 
-    def existing_domains(self) -> Bools:
-        """Return which domains have a counted node, in the shape of `by_domain`."""
-        return self.by_domain(np.arange(len(self.domain))) > 0
+def _existing_domains(domain: NDArray[np.int32]) -> Bools:
+    """Return `Ceiling.existing_domains`."""
+    return np.append(np.bincount(domain + 1)[1:] > 0, False)
 
 
 def constraint_name(cluster: Cluster, pod: int, constraint: AffinityTerm | SpreadConstraint) -> str:
@@ -116,6 +115,7 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
     for pod in cluster.bound:
         for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
             running_with_term[term].append(pod)
+    existing_domains = cache(lambda key: _existing_domains(cluster.domains(key).ids))
     for term in {**classes_with_term, **running_with_term}:
         key, domain = term.topology_key, cluster.domains(term.topology_key).ids
         # kube-scheduler resolves a term's namespaces in one way if the term belongs to the pod being bound
@@ -134,6 +134,7 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
                 "",
                 key,
                 domain,
+                existing_domains(key),
                 limit=0,
                 carriers=matching_classes,
                 counted=[],
@@ -148,7 +149,14 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
             if carriers:
                 name = constraint_name(cluster, pods[carriers[0]], term)
                 yield Ceiling(
-                    name, key, domain, limit, carriers, counted=matching_classes, running=matching_running
+                    name,
+                    key,
+                    domain,
+                    existing_domains(key),
+                    limit,
+                    carriers,
+                    counted=matching_classes,
+                    running=matching_running,
                 )
 
 
@@ -165,24 +173,25 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
         for constraint in hard_constraints(cluster, pod):
             _, carriers = groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))
             carriers[cls] = None  # an ordered set
-    # For each key and mask: the domain of each node, and the number of domains other than -1.
-    domains: dict[tuple[str, int], tuple[NDArray[np.int32], int]] = {}
+    # For each key and mask: the domain of each node, and the domains that exist.
+    domains: dict[tuple[str, int], tuple[NDArray[np.int32], Bools]] = {}
     for constraint, carriers in groups.values():
         pod, key = pods[next(iter(carriers))], constraint.topology_key
         eligible = eligible_nodes(cluster, pod, constraint)  # equal masks are one object
         if (key, id(eligible)) not in domains:
             domain = np.where(eligible, cluster.domains(key).ids, -1)
-            domains[key, id(eligible)] = domain, int(np.count_nonzero(np.bincount(domain + 1)[1:]))
-        domain, n_domains = domains[key, id(eligible)]
+            domains[key, id(eligible)] = domain, _existing_domains(domain)
+        domain, exists = domains[key, id(eligible)]
         matches = partial(spread_matches, cluster, constraint, pod)
         matching_classes, matching_running = model.select(
             frozenset((constraint.namespace,)), constraint.selector, matches
         )
-        minimum_is_zero = n_domains < max(constraint.min_domains, 1)  # the rule of minDomains
+        minimum_is_zero = np.count_nonzero(exists) < max(constraint.min_domains, 1)  # the rule of minDomains
         yield Ceiling(
             name=constraint_name(cluster, pod, constraint),
             key=key,
             domain=domain,
+            existing_domains=exists,
             limit=constraint.max_skew,
             carriers=list(carriers),
             counted=[cls for cls in matching_classes if cls in carriers],

@@ -254,10 +254,10 @@ class Lagrangian:
             if match is None or (ceiling := ceilings.get(match["ceiling"])) is None:
                 raise InvalidCertificate(f"the input has no row {name}")
             kind, domain_name = match["kind"], match["domain"]
-            selected = ceiling.existing_domains()
+            selected = ceiling.existing_domains
             if domain_name is not None:
                 number = self._model.cluster.domains(ceiling.key).numbers.get(domain_name, -1)
-                selected &= np.arange(len(selected)) == number
+                selected = selected & (np.arange(len(selected)) == number)
             if not selected.any():
                 raise InvalidCertificate(f"the input has no row {name}")
             multipliers[ceiling][kind] = multipliers[ceiling].get(kind, 0) + selected * multiplier
@@ -329,7 +329,7 @@ class Lagrangian:
         any of these points is 5 + rise. Any other slope would give a valid row too.
         """
         low, high, running = self._placement_limits.occupancy(ceiling)
-        running = running[ceiling.existing_domains()]
+        running = running[ceiling.existing_domains]
         n_carriers = int(self._model.sizes[list(ceiling.counted_carriers)].sum())
         admitted_by_rise = [
             min(int(np.maximum(ceiling.limit + minimum - running, 0).sum()), n_carriers)

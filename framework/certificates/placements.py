@@ -17,6 +17,8 @@ Array shapes use K for classes of pending pods, N for nodes, P for pods and D fo
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import cache
+from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -168,33 +170,36 @@ class PlacementLimits:
         # is always 0: for anti-affinity, and for topology spread with fewer domains than minDomains.
         if ceiling.raising_classes is None:
             return 0, 0
-        model, running = self._model, self._by_domain(ceiling, ceiling.running)
-        exists = ceiling.existing_domains()
-        max_counts = running.copy()  # each domain's count if it got every such pod that it can hold
-        for cls in ceiling.raising_classes:
-            has_feasible_node = ceiling.by_domain(np.flatnonzero(self.copies[cls] > 0)) > 0
-            max_counts[has_feasible_node] += model.sizes[cls]
+        sizes, exists = self._model.sizes[ceiling.raising_classes].tolist(), ceiling.existing_domains
         # A carrier is filtered before it is bound, so it does not count itself.
-        max_earlier_pods = model.sizes[ceiling.raising_classes].sum()  # placed before the last carrier
-        if ceiling.counts_every_carrier:
-            max_earlier_pods -= 1
+        max_earlier_pods = sum(sizes) - ceiling.counts_every_carrier  # placed before the last carrier
+        if max_earlier_pods < np.count_nonzero(exists) - len(ceiling.running):
+            return 0, 0  # some domain stays empty
+        running = self._by_domain(ceiling, ceiling.running)[exists]
         # For each k, the minimum is at most the mean count of the k lowest domains if they got all these
         # pods. With counts 0, 1 and 9 and 3 pods, the means are 3, 2 and 4, so the minimum is at most 2.
-        sorted_counts = np.sort(running[exists])
-        means = (np.cumsum(sorted_counts) + max_earlier_pods) // np.arange(1, len(sorted_counts) + 1)
-        max_minimum = min(means.min(), max_counts[exists].min())
-        return int(sorted_counts[0]), int(max_minimum)
+        totals = list(accumulate(sorted(running.tolist())))
+        lowest_mean = min((total + max_earlier_pods) // k for k, total in enumerate(totals, 1))
+        max_counts = running  # each domain's count if it got every such pod that it can hold
+        for cls, size in zip(ceiling.raising_classes, sizes, strict=True):
+            if max_counts.min() >= lowest_mean:
+                break
+            has_feasible_node = ceiling.by_domain((self.copies[cls] > 0).nonzero()[0])[exists] > 0
+            max_counts = max_counts + size * has_feasible_node
+        return totals[0], min(lowest_mean, int(max_counts.min()))
 
     def _apply_ceiling(self, ceiling: Ceiling) -> None:
         """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
         classes, counted = self._model.classes, set(ceiling.counted)
-        spare, inside = self.spare(ceiling).take(ceiling.domain), ceiling.domain >= 0
+        spare, most = self.spare(ceiling), np.iinfo(self.copies.dtype).max
+        spare[-1] = most  # the ceiling does not limit the nodes that are in no domain
+        min_spare = spare.item(spare.argmin())
+        on_nodes = cache(lambda: spare.clip(0, most).astype(self.copies.dtype).take(ceiling.domain))
         for cls in ceiling.carriers:
-            copies = self.copies[cls]
-            if cls in counted:  # each pod uses up one of the domain's spare places
-                np.copyto(copies, np.minimum(np.maximum(spare, 0), copies), "same_kind", where=inside)
-            else:  # any number fits, unless the domain is above the ceiling already
-                self.copies[cls, inside & (spare < 0)] = 0
+            if cls in counted and min_spare < len(classes[cls]):  # each pod uses up one of the spare places
+                np.minimum(self.copies[cls], on_nodes(), out=self.copies[cls])
+            elif min_spare < 0:  # any number fits, unless the domain is above the ceiling already
+                self.copies[cls, spare[ceiling.domain] < 0] = 0
             self._carried[classes[cls][0]].append(ceiling)
         counted_victims = [pod for pod in ceiling.running if self.is_victim[pod]]
         for pod in (*(classes[cls][0] for cls in counted), *counted_victims):
