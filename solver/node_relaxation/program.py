@@ -21,6 +21,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from dataclasses import dataclass
+from itertools import chain
 from math import gcd
 from typing import TYPE_CHECKING
 
@@ -34,6 +35,7 @@ from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, lists_of
 from . import row_builder, topology_rows
 from .row_builder import MAX_LIMIT, RowBuilder, RowLabel, cost_terms
+from .rules import count_pods
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -174,7 +176,7 @@ class _Packer:
         demand[: len(pod_and_victim_classes)] = builder.dimensions.demand[pod_and_victim_classes]
         capacity = np.ascontiguousarray(builder.dimensions.capacity[node_of_type], dtype=float)
         first_capacity_row = first_class_row + n_pending
-        self._add_capacity_terms(demand, first_capacity_row, n_types, type_key=len(domains) - 1)
+        start, terms = self._all_terms(demand, first_capacity_row, n_types, type_key=len(domains) - 1)
         # A capacity row says `placed - evicted <= free` for all nodes of the type. `capacity` assumes that
         # the victims have left, so their usage is subtracted.
         free = capacity * np.diff(nodes.start)[:, None]
@@ -182,7 +184,6 @@ class _Packer:
         np.subtract.at(free, node_type[victims], victim_usage)
         class_limits = -np.array(self._upper[:n_pending], dtype=float)
 
-        terms = np.array([term for each in self._terms for term in each], dtype=np.int64).reshape(-1, 3)
         rows_and_keys, coefficients = terms[:, :2], terms[:, 2]
         supporter, region_without_supporter = self._supporters()
         # Only pods and victims have node rules.
@@ -211,9 +212,7 @@ class _Packer:
             priority=self._priorities(),
             supporter=supporter,
             region_without_supporter=region_without_supporter,
-            terms=Lists(
-                np.cumsum([0, *map(len, self._terms)]), np.ascontiguousarray(rows_and_keys, np.int32)
-            ),
+            terms=Lists(start, np.ascontiguousarray(rows_and_keys, np.int32)),
             coefficients=coefficients.astype(float),
             limit=np.concatenate((builder.limits, class_limits, free.T.ravel())),
             first_class_row=first_class_row,
@@ -234,10 +233,11 @@ class _Packer:
         """
         builder, model = self._builder, self._model
         unavoidable_cost = np.zeros(len(model.costs.names) + 1, np.int64)
+        is_usable = [np.count_nonzero(mask) > 0 for mask in builder.mask_table.masks]
         for j, members in with_checkpoints(enumerate(self._classes)):
-            has_nodes = builder.masks[members[0]].any()
+            has_nodes = is_usable[builder.mask_of_class[members[0]]]
             n_placeable = sum(model.problem.classes[c].placeable for c in members) if has_nodes else 0
-            n_unplaceable = int(model.class_size[members].sum()) - n_placeable
+            n_unplaceable = count_pods(model, members) - n_placeable
             absence_cost = model.costs.absence_cost[members[0]]
             for tier, amount in absence_cost:
                 unavoidable_cost[tier] += amount * n_unplaceable
@@ -248,16 +248,17 @@ class _Packer:
             self._upper.append(n_placeable)
         return unavoidable_cost
 
-    def _add_capacity_terms(self, demand: FloatMatrix, first_row: int, n_types: int, type_key: int) -> None:
-        """Add the placements and evictions to the capacity rows, which are ordered by dimension and type."""
-        demands = demand[: self._first_auxiliary].astype(np.int64).tolist()
-        for j, amounts in with_checkpoints(enumerate(demands)):
-            sign = 1 if j < self._n_pending else -1
-            self._terms[j] += [
-                (first_row + d * n_types, type_key, sign * amount)
-                for d, amount in enumerate(amounts)
-                if amount
-            ]
+    def _all_terms(
+        self, demand: FloatMatrix, first_row: int, n_types: int, type_key: int
+    ) -> tuple[Ints, Ints]:
+        """Return where each variable's terms start, and all terms, with those of the capacity rows added."""
+        coupling = np.fromiter(chain.from_iterable(chain.from_iterable(self._terms)), np.int64).reshape(-1, 3)
+        users, dimensions = demand.nonzero()
+        amounts = demand[users, dimensions].astype(np.int64) * np.where(users < self._n_pending, 1, -1)
+        capacity = np.column_stack((first_row + dimensions * n_types, np.full(len(users), type_key), amounts))
+        variables = np.append(np.repeat(np.arange(len(demand)), list(map(len, self._terms))), users)
+        start = np.append(0, np.bincount(variables, minlength=len(demand)).cumsum())
+        return start, np.vstack((coupling, capacity))[variables.argsort(kind="stable")]
 
     def _priorities(self) -> Ints:
         """Return `Program.priority`. A victim has one only if its preemptor must be on its own node."""

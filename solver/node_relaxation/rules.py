@@ -14,6 +14,7 @@ The array model numbers the classes of pending pods first, and then those of vic
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
@@ -60,9 +61,22 @@ class Affinity(NamedTuple):
 
 def by_domain(model: ArrayModel, key: int, nodes: Ints, amounts: Ints | None = None) -> Ints:
     """Sum amounts on some nodes over the domains of a key."""
-    domains = model.keys.domains[key][nodes]
-    weights = None if amounts is None else amounts[domains >= 0]
-    return np.bincount(domains[domains >= 0], weights, model.keys.sizes[key]).astype(np.int64)
+    sums = np.bincount(model.keys.domains[key][nodes] + 1, amounts, model.keys.sizes[key] + 1)
+    return sums[1:].astype(np.int64, copy=False)  # the first is that of the nodes in no domain
+
+
+def running_by_domain(model: ArrayModel, counter: DomainCounter, victims: list[int]) -> tuple[Ints, Ints]:
+    """Count a counter's fixed pods in each domain, and those together with some classes of victims."""
+    fixed = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
+    if not victims:
+        return fixed, fixed
+    classes = np.array(victims)
+    return fixed, fixed + by_domain(model, counter.key, model.victim_node[classes], model.class_size[classes])
+
+
+def count_pods(model: ArrayModel, classes: Sequence[int]) -> int:
+    """Return the pods of some classes."""
+    return sum(map(model.class_size.item, classes))
 
 
 def ceilings(model: ArrayModel) -> Iterator[Ceiling]:
@@ -99,26 +113,30 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
     relaxed = replace(counter, rule=Rule.CEILING, matching=[*matching_carriers, *victims])
     if counter.rule is Rule.CEILING:  # the minimum is always 0, because of minDomains or too few pods
         return Ceiling(relaxed)
-    running = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
-    running += by_domain(model, counter.key, model.victim_node[victims], model.class_size[victims])
-    n_raising_pods = int(model.class_size[pending].sum())
+    _, running = running_by_domain(model, counter, victims)
+    n_raising_pods = count_pods(model, pending)
     if len(matching_carriers) == len(counter.carriers):
         # The filter reads the minimum before it adds the pod, so the last carrier does not raise its own.
         n_raising_pods = max(n_raising_pods - 1, 0)
-    high = _highest_minimum(model, counter.key, running, pending, n_raising_pods)
-    minimum = Minimum(low=int(running.min()), high=high, running=running, raising_classes=pending)
-    return Ceiling(replace(relaxed, limit=counter.limit + high), minimum)
+    counts = running.tolist()
+    high = _highest_minimum(model, counter.key, counts, pending, n_raising_pods)
+    relaxed.limit += high
+    return Ceiling(relaxed, Minimum(low=min(counts), high=high, running=running, raising_classes=pending))
 
 
-def _highest_minimum(model: ArrayModel, key: int, running: Ints, classes: Sequence[int], n_pods: int) -> int:
+def _highest_minimum(
+    model: ArrayModel, key: int, running: list[int], classes: Sequence[int], n_pods: int
+) -> int:
     """Bound the lowest count of any domain, once `n_pods` pods of some classes have joined the `running`."""
-    # No domain gets more than all pods that may use it.
-    max_counts = running.copy()
-    for k in classes:
-        max_counts[_usable_domains(model, key, k)] += model.class_size[k]
     # For each n, the minimum is at most the mean of the n lowest domains with all the pods in them.
-    means = (np.cumsum(np.sort(running)) + n_pods) // np.arange(1, len(running) + 1)
-    return int(min(means.min(), max_counts.min()))
+    lowest_mean = min((total + n_pods) // n for n, total in enumerate(accumulate(sorted(running)), 1))
+    # No domain gets more than all pods that may use it.
+    max_counts = np.array(running)
+    for k in classes:
+        if max_counts.item(max_counts.argmin()) >= lowest_mean:
+            return lowest_mean
+        max_counts += _usable_domains(model, key, k) * model.class_size.item(k)
+    return min(lowest_mean, int(max_counts.min()))
 
 
 def _usable_domains(model: ArrayModel, key: int, cls: int) -> Bools:
@@ -159,7 +177,7 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
         if len(counter.nodes_of_fixed_pods) and not model.keys.is_per_node(counter.key):
             fixed = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
             matching = set(counter.matching)
-            for cls in counter.carriers:
+            for cls in counter.carriers if fixed.max(initial=0) >= counter.limit else ():
                 with_new_pod = fixed + 1 if cls in matching else fixed
                 restrict(cls, counter.key, with_new_pod <= counter.limit)
     for counter in with_checkpoints(model.counters):

@@ -21,7 +21,7 @@ import numpy as np
 
 from ...models.checkpoints import with_checkpoints
 from ..arrays.counters import CLUSTER_KEY
-from .rules import affinities, by_domain
+from .rules import affinities, count_pods, running_by_domain
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -62,7 +62,7 @@ class _CeilingRows:
         self._builder, self._counter, self._minimum = builder, counter, minimum
         self._carriers = sorted(set(counter.carriers).intersection(counter.matching))
         self._victims = [k for k in counter.matching if k >= model.n_pod_classes]  # they follow the pods
-        self._n_pods = int(model.class_size[self._carriers].sum())
+        self._n_pods = count_pods(model, self._carriers)
         self._rise = 0 if minimum is None else minimum.high - minimum.low
 
     def add(self) -> None:
@@ -70,10 +70,9 @@ class _CeilingRows:
         builder, model, counter = self._builder, self._builder.model, self._counter
         key, carriers, victims = counter.key, self._carriers, self._victims
         is_per_node = model.keys.is_per_node(key)
-        if not carriers or (is_per_node and self._minimum is None):
-            return  # pricing enforces a constant limit on one node
-        fixed = by_domain(model, key, counter.nodes_of_fixed_pods)
-        running = fixed + by_domain(model, key, model.victim_node[victims], model.class_size[victims])
+        if not carriers:
+            return
+        fixed, running = running_by_domain(model, counter, victims)
         slots_without_victims = np.maximum(counter.limit - fixed, 0)
         n_domains = model.keys.sizes[key]
         is_worth_many_rows = self._rise > 0 and len(builder.limits) + _SPREAD_ROWS * n_domains <= _MAX_ROWS
@@ -140,7 +139,9 @@ def _last_step_line(slots: Sequence[int], n_pods: int) -> tuple[int, int] | None
 def add_ceiling_rows(builder: RowBuilder) -> None:
     """Add the rows of topology spread, and of anti-affinity over several nodes."""
     for ceiling in with_checkpoints(builder.ceilings):
-        _CeilingRows(builder, ceiling).add()
+        # Pricing enforces a constant limit on one node.
+        if ceiling.minimum is not None or not builder.model.keys.is_per_node(ceiling.counter.key):
+            _CeilingRows(builder, ceiling).add()
 
 
 def add_affinity_rows(builder: RowBuilder) -> None:
@@ -154,7 +155,7 @@ def add_affinity_rows(builder: RowBuilder) -> None:
     bundled: set[int] = set()  # the classes that have or are a supporter
     for counter, matching, has_running_match in affinities(model):
         classes = {*counter.carriers, *matching}
-        n_carriers = int(model.class_size[list(counter.carriers)].sum())
+        n_carriers = count_pods(model, counter.carriers)
         # Carriers never match here, so two classes are one of each.
         is_pair = len(classes) == 2 and n_carriers <= _MAX_BUNDLE and classes.isdisjoint(bundled)
         if model.keys.is_per_node(counter.key) and is_pair:
