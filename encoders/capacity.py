@@ -17,7 +17,7 @@ Units: milli-CPU, bytes, integer counts. Source: kube-scheduler 1.34.1 noderesou
 from __future__ import annotations
 
 from bisect import bisect_left
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -29,11 +29,16 @@ from .terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..framework.definitions.arrays import Bools, Ints
+    from numpy.typing import NDArray
+
+    from ..framework.definitions.arrays import Ints
     from .context import Context
     from .problem import PodClass, Problem
 
 name = names.NODE_RESOURCES_FIT
+
+# For at most this many pods, one comparison for each pod is faster than a division.
+_FEW_PODS: Final = 12
 
 
 def applies(problem: Problem) -> bool:
@@ -105,12 +110,12 @@ def must_bind_last(problem: Problem, cls: PodClass, others: Sequence[PodClass]) 
     return False
 
 
-def limit(problem: Problem, cls: PodClass) -> Ints | Bools | None:
+def limit(problem: Problem, cls: PodClass) -> Ints | NDArray[np.uint8] | None:
     """Bound the class's pods on each node by its free capacity, with every possible victim evicted."""
     if not cls.checks_resources:
         return None
-    if cls.size == 1 and not cls.served_by_devices:  # a mask then suffices, and is several times faster
-        return problem.memo("fitting nodes", lambda: _FittingNodes(problem)).of(cls.request.tolist())
+    if cls.size <= _FEW_PODS and not cls.served_by_devices:
+        return problem.memo("fitting pods", lambda: _FittingPods(problem)).of(cls.request.tolist(), cls.size)
     max_pods = problem.max_slots
     for r, request in enumerate(cls.request.tolist()):
         if request > 0:
@@ -121,21 +126,25 @@ def limit(problem: Problem, cls: PodClass) -> Ints | Bools | None:
     return max_pods
 
 
-class _FittingNodes:
-    """Finds the nodes that fit one pod. It compares the ranks of amounts, which have a far smaller type."""
+class _FittingPods:
+    """Counts how many of a few pods fit on each node, by the ranks of amounts, which have a small type."""
 
     def __init__(self, problem: Problem) -> None:
-        self._has_slot: Bools = problem.max_slots > 0
+        self._slots = problem.max_slots.clip(0, _FEW_PODS).astype(np.uint8)
         rank_type = np.min_scalar_type(problem.cluster.n_nodes)
         distinct = (np.unique(free, return_inverse=True) for free in problem.max_free)
         self._by_resource = [(amounts.tolist(), ranks.astype(rank_type)) for amounts, ranks in distinct]
 
-    def of(self, requests: Sequence[int]) -> Bools:
-        mask = self._has_slot
+    def of(self, requests: Sequence[int], n_pods: int) -> NDArray[np.uint8]:
+        """Return at least `n_pods` for a node that fits them all, and else the number that fit."""
+        max_pods = self._slots
         for request, (amounts, ranks) in zip(requests, self._by_resource, strict=True):
-            if request > 0 and (min_rank := bisect_left(amounts, request)):
-                mask = mask & (ranks >= min_rank)
-        return mask
+            if request > 0 and bisect_left(amounts, n_pods * request):  # some node has too little
+                fitting = (ranks >= bisect_left(amounts, request)).view(np.uint8)
+                for count in range(2, n_pods + 1):
+                    fitting += (ranks >= bisect_left(amounts, count * request)).view(np.uint8)
+                max_pods = np.minimum(max_pods, fitting)
+        return max_pods
 
 
 # `heedless` is the hook for classes that must be bound last.

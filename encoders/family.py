@@ -15,6 +15,9 @@ from ..framework.definitions import names
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
+    import numpy as np
+    from numpy.typing import NDArray
+
     from ..framework.definitions.arrays import Bools, Ints
     from .context import Context
     from .problem import PodClass, Problem, VictimClass
@@ -104,7 +107,7 @@ class Family:
     name: str
     applies: Callable[[Problem], bool]
     encode: Callable[[Context], None]
-    limit: Callable[[Problem, PodClass], Ints | Bools | None] = no_limit
+    limit: Callable[[Problem, PodClass], NDArray[np.integer] | Bools | None] = no_limit
     ties: Callable[[Problem], Iterable[Tie]] = no_ties
     order_sensitive: Callable[[Problem], Iterable[Relation]] = no_relations
     heedless: Callable[[Problem, PodClass, Sequence[PodClass]], bool] = never_bound_last

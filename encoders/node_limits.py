@@ -55,7 +55,7 @@ class NodeLimitsPool:
             self._by_mask[key] = mask, self._shared(np.multiply(mask, size, dtype=np.min_scalar_type(size)))
         return self._by_mask[key][1]
 
-    def lowered(self, limits: NodeLimits, further: Ints | Bools) -> NodeLimits:
+    def lowered(self, limits: NodeLimits, further: NDArray[np.integer] | Bools) -> NodeLimits:
         """Return the minimum of some bounds and further ones, which count as 0 if they are negative."""
         lowest = np.minimum(limits.compact, further)
         if lowest.dtype != limits.compact.dtype:

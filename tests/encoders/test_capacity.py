@@ -4,6 +4,9 @@ import pytest
 from support.builders.core import cluster, node, pod
 from support.oracle.feasibility import Case, both_engines
 
+from kubestow.encoders.build import build_problem
+from kubestow.framework.build import build_cluster
+
 TWO_PODS = ("p", "q")
 
 CASES = [
@@ -76,3 +79,19 @@ CASES = [
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
 def test_filter_and_model_allow_same_nodes(engine, case):
     assert engine(case) == case.allowed
+
+
+@pytest.mark.parametrize("n_pods", [1, 2, 5, 12, 13, 300])
+def test_a_class_is_limited_to_the_pods_that_fit_each_node(n_pods):
+    nodes = (
+        node("overcommitted", cpu="1"),
+        node("exact", cpu="1500m"),
+        node("short", cpu="1499m"),
+        node("memory", cpu="64", memory="4Gi"),
+        node("slots", cpu="64", pods="1"),
+        node("large", cpu="200", memory="400Gi", pods="400"),
+    )
+    running = pod("v").req(cpu="2").on("overcommitted")
+    snapshot = cluster(*nodes, running, pod("p").req(cpu="500m", memory="1Gi").times(n_pods))
+    [cls] = build_problem(build_cluster(snapshot)).classes
+    assert cls.limit.tolist() == [min(n, n_pods) for n in (0, 3, 2, 4, 1, 400)]
