@@ -18,6 +18,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ...models import tiers
+from ...models.inputs.purchases import PRICE_SCALE
 from ...solver.deadline import monotonic
 from ...solver.plans.bound import Source
 from ...solver.plans.outcome import Outcome
@@ -78,6 +79,12 @@ class BuyingState(PlannerState):
     announce_step: Callable[[str], None]
     solved_purchases: list[Counts] = field(default_factory=list)
     _affordable: dict[tuple[Counts, Counts, int], Counts] = field(default_factory=dict, init=False)
+
+    def announce_search(self, step: str) -> None:
+        """Announce a step of the search, with the best price so far and its bound."""
+        price, bound = self.costs[self.names.index(tiers.PRICE)], self.bound(tiers.PRICE, self.costs)
+        prices = f" (price {price / PRICE_SCALE:g}, bound {bound / PRICE_SCALE:g})" if price else ""
+        self.announce_step(step + prices)
 
     def counted_bound(self, name: str) -> int:
         """Return all pending pods for a placement tier, and 0 for a cost."""
@@ -189,7 +196,7 @@ class JointModel(Method):
         """
         state = self.state
         state.commit_candidate()  # evaluate any candidate, so that the best plan is up to date
-        state.announce_step("round and purchase as one model")
+        state.announce_search("round and purchase as one model")
         max_nodes = state.max_useful_nodes()
         if max_nodes is None:
             return False

@@ -76,7 +76,7 @@ def verdict(plan: Plan) -> str:
         return f"no pod to schedule, {seconds}"
     if plan.status == "OPTIMAL":
         return f"proven optimal{unchecked_remark(plan.tiers)}, {seconds}"
-    return f"best plan found in {seconds}; " + first_gap(plan)
+    return f"best plan found in {seconds}, including loading; " + first_gap(plan)
 
 
 def first_gap(plan: Plan) -> str:

@@ -90,7 +90,8 @@ def test_unproven_plan_names_its_first_gap():
         {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False},
     ]
     assert report(status="FEASIBLE", tiers=tiers).splitlines()[1] == (
-        "best plan found in 0.4 s; scheduled[priority=0] is 12, at most 15 (gap 3), replayed in 4 steps"
+        "best plan found in 0.4 s, including loading; scheduled[priority=0] is 12, at most 15 (gap 3), "
+        "replayed in 4 steps"
     )
 
 

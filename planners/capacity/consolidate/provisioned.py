@@ -91,7 +91,8 @@ class Provisioning(Method):
         self._tried.add(removed)
         deadline = state.deadline.reserving(2 * state.trial_seconds).fraction(share)
         with uninterrupted():
-            result = search(self._problem_without(removed), None, deadline, state.announce_step, steered=True)
+            state.announce_search("new nodes in place of removed ones")
+            result = search(self._problem_without(removed), None, deadline, lambda _: None, steered=True)
         state.interrupted |= result.interrupted
         node_of = result.best.plan.placed()
         targets = {step.bind: node_of[step.bind] for step in result.best.plan.steps if step.bind}

@@ -219,7 +219,7 @@ class AggregateBounds(AggregateMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Bound a tier, only once for the same values above it; return whether that is still to do."""
         state = self.state
-        state.announce_step("aggregate relaxation bound")
+        state.announce_search("aggregate relaxation bound")
         is_first_turn = not self._bounded
         if state.first_bounds is not None:
             # There may be time for only one purchase, so the larger one goes first, after the autoscaler's.

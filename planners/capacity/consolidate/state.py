@@ -195,7 +195,7 @@ class ConsolidationState(BuyingState):
         """
         if counts in self.solved_purchases:
             return True
-        self.announce_step(f"moves with {sum(counts)} new nodes")
+        self.announce_search(f"moves with {sum(counts)} new nodes")
         with uninterrupted():  # the outer search's deadline must not abort it; Ctrl-C still does
             start = self.plan_by_purchase.get(counts)
             round_ = (

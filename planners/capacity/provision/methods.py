@@ -136,7 +136,7 @@ class AggregateBounds(_PurchaseMethod, AggregateMethod):
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Do one of the two jobs. The first turn always bounds all tiers."""
         state, seconds = self.state, deadline.remaining
-        state.announce_step("aggregate relaxation bound")
+        state.announce_search("aggregate relaxation bound")
         _ = self._relaxation  # build it now, so that this does not count against the turn
         deadline = Deadline.after(max(min(seconds, state.deadline.remaining), _MIN_SECONDS))
         if state.late_greedy is not None:  # local search has little time
@@ -233,7 +233,7 @@ class PurchaseLocalSearch(_PurchaseMethod):
         state, local = self.state, self.state.local_search
         budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
-        state.announce_step("local search")
+        state.announce_search("local search")
         if self._has_run or state.supply.n_pods > _FEW_PODS:
             local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
         self._has_run = True
