@@ -1,7 +1,8 @@
 """Run the steps around the search on a file, with the `kubestow` on the path.
 
 Each step waits for a line of input, and prints its name, CPU seconds and peak memory as a line of JSON.
-Greedy's plan stands in for the search's, so that every checkout builds and replays the same one.
+Greedy's plan stands in for the search's, so that every checkout builds and replays the same one. Code that
+has moved is imported by the path that every release has.
 """
 
 import gc
@@ -10,6 +11,7 @@ import resource
 import sys
 from collections.abc import Callable
 from functools import partial
+from importlib import import_module
 from importlib.util import find_spec
 from time import process_time
 from typing import TYPE_CHECKING, TypeVar
@@ -18,14 +20,15 @@ import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Stats
+from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.plans.document import build_plan
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.plans.outcome import Outcome, SolvedRound
 from kubestow.solver.plans.replay import replay
 from kubestow.solver.search import array_search
 
 if TYPE_CHECKING:
     from kubestow.encoders.problem import Problem
-    from kubestow.solver.plans.outcome import Outcome
 
 T = TypeVar("T")
 DEFAULT_TIME_LIMIT = 60
@@ -44,16 +47,19 @@ def main() -> None:
     snapshot = step("reading", lambda: ks.load(sys.argv[1]).snapshot)
     cluster = step("indexing", lambda: build_cluster(snapshot))
     problem = step("classes", lambda: build_problem(cluster))
-    step("array model", lambda: vars(array_search)["array_model"](problem))  # every release has it there
+    model = step("array model", lambda: vars(array_search)["array_model"](problem))
+    step("relaxation", lambda: build_program(model))
     outcome, value = step("greedy", lambda: greedy_outcome(cluster))
     stats = Stats(verified=True, admissible=outcome.admissible)
     plan = step("plan", lambda: build_plan(cluster, outcome, value, None, "greedy", stats))
-    step("replay", lambda: replay(cluster, plan))
+    end = step("replay", lambda: replay(cluster, plan))
+    summary = import_module("kubestow.planners.diagnosis.pending.summary")
+    step("root causes", lambda: summary.pending_causes(SolvedRound(plan, outcome, cluster, end)))
     if find_spec("kubestow.solver.preferences"):  # older releases have no such pass
         step("preferences", _preference_pass(problem, outcome))
 
 
-def _preference_pass(problem: "Problem", outcome: "Outcome") -> Callable[[], None]:
+def _preference_pass(problem: "Problem", outcome: Outcome) -> Callable[[], None]:
     """Return the search for preferences on the admissible part of an outcome, with its default time."""
     from kubestow.solver.deadline import NEVER
     from kubestow.solver.options import SolveOptions
