@@ -108,11 +108,16 @@ def bound_open_tiers(
 
     spent = {k: 0.0 for k in range(len(names)) if gap(k)}
     turn_seconds = _BOUNDING_TURN * deadline.remaining / max(len(spent), 1)
+    highest = min(spent, default=None)
 
     def urgency(k: int) -> tuple[bool, bool, bool, float]:
-        """Prefer a first bound, above all for the highest open tier, and then the largest gap per second."""
+        """Prefer a first bound, above all for the highest open tier, and then the largest gap per second.
+
+        The highest open tier is the one that a headline names, so its gap counts as the largest.
+        """
         lacks_bound = not spent[k] and not relaxation.has_first_bound(costs[:k])
-        return gap(k) > 0, lacks_bound, lacks_bound and k == min(spent), gap(k) / (spent[k] + turn_seconds)
+        weight = max(map(gap, spent)) if k == highest else gap(k)
+        return gap(k) > 0, lacks_bound, lacks_bound and k == min(spent), weight / (spent[k] + turn_seconds)
 
     while spent and not deadline.expired and gap(k := max(spent, key=urgency)):
         begin = monotonic()

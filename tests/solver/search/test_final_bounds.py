@@ -15,6 +15,7 @@ from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.proofs import prover
+from kubestow.solver.search import array_search, final_bounds
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.final_bounds import FinalBounds
 
@@ -113,3 +114,34 @@ def test_the_highest_open_tier_gets_the_first_bound_although_its_gap_is_smaller(
     low = (pod(f"low-{k}").req(cpu=f"{1800 + k}m") for k in range(7))
     ks.solve(cluster(*nodes, *high, *low), workers=2, time_limit=600)
     assert tiers[0] == "scheduled[priority=9]"
+
+
+def test_the_statistics_give_the_time_of_the_work_and_not_of_the_wait(monkeypatch):
+    now, run = [0.0], FinalBounds._certifying  # noqa: SLF001
+
+    def slow(work):
+        now[0] += 7
+        return run(work)
+
+    monkeypatch.setattr(FinalBounds, "_certifying", slow)
+    monkeypatch.setattr(final_bounds, "monotonic", lambda: now[0])
+    statistics = solved().stats.methods[-1]
+    assert (statistics.name, statistics.seconds, statistics.bounds) == ("final bounds", 7, 1)
+
+
+def test_the_highest_open_tier_shares_the_time_with_the_largest_gap(monkeypatch):
+    tiers = []
+
+    def recording(relaxation, given, *_):
+        tiers.append(relaxation.model.costs.names[len(given)])
+        return len(tiers) < 8  # whether the bound can still rise
+
+    monkeypatch.setattr(timetable, "_OVERLAP_SECONDS", 1_000)
+    monkeypatch.setattr(NodeRelaxation, "improve", recording)
+    monkeypatch.setattr(NodeRelaxation, "has_first_bound", lambda *_: True)
+    monkeypatch.setattr(array_search, "monotonic", lambda: len(tiers))
+    nodes = (node(name, cpu="4") for name in "ab")
+    high = (pod(f"high-{k}").priority(9).req(cpu=f"{1900 + k}m") for k in range(5))
+    low = (pod(f"low-{k}").req(cpu=f"{1800 + k}m") for k in range(7))
+    ks.solve(cluster(*nodes, *high, *low), workers=2, time_limit=600)
+    assert tiers[:6] == ["scheduled[priority=9]", "scheduled[priority=0]"] * 3
