@@ -36,12 +36,14 @@ from ....solver.local.search import LocalSearch
 from ....solver.search.scheduler import MAX_THREADS, search_lock_released
 from ...packing.node_exchange import Exchange, Layout, NodeExchange
 from ...packing.priced_model import base_model
+from .scarcity import scarcity_prices
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ....framework.definitions.arrays import Ints
     from ....solver.kernel.compiler import Kernel
+    from ....solver.kernel.tables import FloatMatrix
     from .covering import Covering
     from .supply import Packing, Supply
 
@@ -97,7 +99,7 @@ class PurchaseSearch(NodeExchange):
         further pass starts from the packing with the most pods so far, without its empty nodes. A pass
         that has begun goes on after the `deadline`, but not after the `end`.
         """
-        current = self._pack(hint, self._all_placed, deadline.remaining / 2)
+        current = self._pack_all(hint, deadline.remaining / 2)
         best = current
         while True:
             best, needs_next_pass = self._add_nodes(current, best, deadline, end)
@@ -137,7 +139,7 @@ class PurchaseSearch(NodeExchange):
                 has_tried_indirect_help = True
             if not added or (end is not NEVER and end.expired):
                 break
-            current = self._pack(self._with_nodes(current, added), self._all_placed, self._attempt_seconds)
+            current = self._pack_all(self._with_nodes(current, added), self._attempt_seconds)
             is_mostly_unplaced = 2 * supply.unplaced_by_class(current) > unplaced  # by class
             is_in_tried_zone = np.isin(zone_of_offer, zone_of_offer[added])  # by offer
             allowed[np.ix_(is_mostly_unplaced, is_in_tried_zone)] = False
@@ -257,11 +259,23 @@ class PurchaseSearch(NodeExchange):
             gained |= self.keep_if_best(self._pack(trimmed, self._level_costs(packing), seconds=0))
         return gained
 
-    def _pack(self, hint: Packing, level_costs: Sequence[int], seconds: float) -> Packing:
+    def _pack_all(self, hint: Packing, seconds: float) -> Packing:
+        """Place as many pods as possible, making way for those that the best packing leaves unplaced."""
+        return self._pack(
+            hint, self._all_placed, seconds, scarcity_prices(self._supply, self.model, self.best)
+        )
+
+    def _pack(
+        self,
+        hint: Packing,
+        level_costs: Sequence[int],
+        seconds: float,
+        prices: Mapping[int, FloatMatrix] | None = None,
+    ) -> Packing:
         """Place pods on the nodes of `hint`, starting from its placement, for at most about `seconds`.
 
         `level_costs` says how many placed pods are enough, negated: (-5, -2) stops the search once 5 pods of
-        the highest priority and 2 of the next have a node.
+        the highest priority and 2 of the next have a node. `prices` are those of `scarcity_prices`.
         """
         supply = self._supply
         if not len(supply.existing) + len(hint.offers):
@@ -284,6 +298,8 @@ class PurchaseSearch(NodeExchange):
         # `LocalSearch` stops improving a tier once it reaches `lower_bound`. The targets are no true bounds,
         # but passing them as such makes it stop as soon as enough pods are placed.
         local.lower_bound = target_of_tier
+        on_nodes = {level: by_node[priced.choice.nodes] for level, by_node in (prices or {}).items()}
+        local.prices = lambda costs_above: on_nodes.get(len(costs_above))
         deadline = Deadline.after(seconds)
         all_nodes = priced.choice.always_in_use  # all True: `fixed_model` leaves no node optional
         shared_devices = hint.cards  # by pod: a bit mask of the shared devices, such as GPUs, that it uses

@@ -65,6 +65,8 @@ class Supply:
         The class of each pending pod. Pods are numbered class by class.
     level_tiers : list of str
         The tier that counts the placed pods of each priority, highest first.
+    level_of_class : int array
+        Each class's index into `level_tiers`.
     prices : int64[K]
         The price of each offer.
     offer_of, node_prices : int64[N]
@@ -85,7 +87,7 @@ class Supply:
         self.node_prices[sample.nodes] = self.prices
         self.level_tiers = [tiers.scheduled(level) for level in provisioning.levels]
         self._pod_keys = [problem.cluster.pods[i].key for cls in problem.classes for i in cls.pods]
-        self._level_of_class = np.array(
+        self.level_of_class = np.array(
             [provisioning.levels.index(c.priority) for c in problem.classes], dtype=np.int64
         )
 
@@ -101,13 +103,13 @@ class Supply:
     def costs(self, packing: Packing) -> tuple[int, ...]:
         """Return the negated placed pods of each level, the price, and the number of new nodes."""
         placed = np.bincount(
-            self._level_of_class[self.pod_class[packing.nodes != OUT]], minlength=len(self.level_tiers)
+            self.level_of_class[self.pod_class[packing.nodes != OUT]], minlength=len(self.level_tiers)
         )
         return *(-placed).tolist(), int(self.prices[packing.offers].sum()), len(packing.offers)
 
     def unplaced_by_class(self, packing: Packing) -> Ints:
         """Count the pods of each class that stay pending, although some purchase may place them."""
-        placed = np.bincount(self.pod_class[packing.nodes != OUT], minlength=len(self._level_of_class))
+        placed = np.bincount(self.pod_class[packing.nodes != OUT], minlength=len(self.level_of_class))
         return np.asarray(np.maximum(self._placeable - placed, 0))
 
     @cached_property

@@ -7,7 +7,7 @@ from itertools import count
 import numpy as np
 import pytest
 from support.assertions.plans import OPTIONS
-from support.builders.core import cluster, pod
+from support.builders.core import cluster, node, pod
 from support.generators.purchases import best_objective, tiny_purchase
 from support.sweeps import seeds
 
@@ -18,11 +18,16 @@ from kubestow.planners.capacity.provision import search, trial
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.capacity.provision.covering import Covering
 from kubestow.planners.capacity.provision.late_greedy import LateGreedy
+from kubestow.planners.capacity.provision.methods import AggregateBounds
 from kubestow.planners.capacity.provision.order import PurchaseLimits
 from kubestow.planners.capacity.provision.sample import sample_offers
+from kubestow.planners.capacity.provision.scarcity import scarcity_prices
+from kubestow.planners.capacity.provision.supply import Supply
+from kubestow.planners.packing.priced_model import base_model
 from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.terminal.output import console
 from kubestow.solver.deadline import Deadline, use_clock
+from kubestow.solver.search.scheduler import schedule
 
 PODS = cluster(pod("p").label(app="x").req(cpu="1").times(5))
 
@@ -109,3 +114,36 @@ def test_a_slow_evaluation_reserves_its_measured_time_for_the_next(monkeypatch):
     with use_clock(lambda: now[0]):
         state = search.search(problem, None, Deadline(100), lambda _: None).state
     assert state.deadline == Deadline(70)
+
+
+def test_progress_gives_the_best_price_with_its_bound():
+    steps, problem = [], trial.ProvisioningProblem(PODS, catalogue(), OPTIONS, apply_changes)
+    state = search.search(problem, None, Deadline.after(OPTIONS.time_limit), steps.append).state
+    assert "local search" in steps  # before the first packing, there is no price
+    state.announce_search("local search")
+    assert steps[-1] == "local search (price 3, bound 3)"
+
+
+def test_a_plan_that_leaves_pods_pending_comes_with_the_bound_for_placing_all(monkeypatch):
+    monkeypatch.setattr(search, "_improve", lambda state, _: schedule(state, [AggregateBounds(state, [])], 1))
+    monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
+    answer = provision(PODS, catalogue(), apply_changes, options=OPTIONS)
+    assert (answer.purchase.scheduled, answer.tiers[1].name, answer.tiers[1].bound) == (0, "price", 0)
+    assert answer.notes[0].startswith("placing all 5 pods that may fit costs at least 3;")
+
+
+def test_only_the_capacity_that_unplaced_pods_need_has_a_price():
+    nodes = node("apps", cpu="4").label(role="apps"), node("other", cpu="4")
+    pods = pod("anywhere").req(cpu="3"), pod("confined").req(cpu="2", memory="1Gi").select(role="apps")
+    problem = trial.ProvisioningProblem(cluster(*nodes, *pods), catalogue(), OPTIONS, apply_changes)
+    supply = Supply(problem, sample_offers(problem), PurchaseLimits(problem.catalogue, None))
+    model = base_model(supply.sample.problem)
+
+    def prices(**placed):
+        packing = supply.packing_of_plan((0,), {f"default/{name}": to for name, to in placed.items()})
+        return scarcity_prices(supply, model, packing)
+
+    [by_node] = prices(anywhere="apps").values()
+    assert by_node[0, 0] == 1 / 3000  # 2 CPUs are requested, and 1 is free
+    assert not by_node[1:].any()
+    assert prices(anywhere="other", confined="apps") == prices() == {}
