@@ -32,14 +32,17 @@ INADMISSIBLE: Final = (
     "group that must be evicted as a whole"
 )
 
+_MORE_TIME: Final = "a longer --time-limit may narrow the gap; loading does not count against it"
 _MAX_MESSAGES: Final = 3
 """With more distinct scheduler messages than this, only the summary of root causes is shown."""
 
 
 def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
     """Return a plan's headline, tiers, placements, evictions, fallbacks and unscheduled pods."""
+    may_improve = plan.scheduler == "optimal" and plan.status != "OPTIMAL" and not plan.stats.interrupted
     return Group(
         *headline(plan),
+        *([Text(_MORE_TIME)] if may_improve else []),
         *view.filter_note,
         *causes_section("Why pods stay pending", plan.pending_causes, view),
         *tiers_section([tier for tier in plan.tiers if not is_trivial(tier)]),

@@ -95,6 +95,12 @@ def test_unproven_plan_names_its_first_gap():
     )
 
 
+def test_only_an_unproven_plan_suggests_more_time():
+    tier = {"name": "scheduled[priority=0]", "sense": "max", "value": 12, "bound": 15, "proven": False}
+    assert "a longer --time-limit may narrow the gap" in report(status="FEASIBLE", tiers=[tier])
+    assert "--time-limit" not in report()
+
+
 def test_minimised_tier_shows_lower_bound():
     tier = {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False}
     assert "is 4, at least 1 (gap 3)" in report(status="FEASIBLE", tiers=[tier])
