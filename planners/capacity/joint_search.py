@@ -81,10 +81,12 @@ class BuyingState(PlannerState):
     _affordable: dict[tuple[Counts, Counts, int], Counts] = field(default_factory=dict, init=False)
 
     def announce_search(self, step: str) -> None:
-        """Announce a step of the search, with the best price so far and its bound."""
+        """Announce a step of the search, with the best purchase's pods and price, and the price's bound."""
         price, bound = self.costs[self.names.index(tiers.PRICE)], self.bound(tiers.PRICE, self.costs)
-        prices = f" (price {price / PRICE_SCALE:g}, bound {bound / PRICE_SCALE:g})" if price else ""
-        self.announce_step(step + prices)
+        n_placed = -sum(self.costs[: len(self.provisioning.levels)])
+        placed = f"pods {n_placed}, " if n_placed > 0 else ""
+        best = f" ({placed}price {price / PRICE_SCALE:g}, bound {bound / PRICE_SCALE:g})" if price else ""
+        self.announce_step(step + best)
 
     def counted_bound(self, name: str) -> int:
         """Return all pending pods for a placement tier, and 0 for a cost."""

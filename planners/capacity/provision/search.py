@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import compress
 from math import inf
 from typing import TYPE_CHECKING, Final
 
@@ -237,8 +238,10 @@ def search(
         # plan. The stored evaluation has the best plan found for the same purchase, which may be better.
         state.keep_unless_worse(provisioning.evaluations[unsteered.counts])
         unsteered = None
-    # Spending the lower bound of the price takes at least this many of the most expensive nodes.
-    if highest_price := max(offer.price for offer in provisioning.catalogue.offers):
+    # Spending the lower bound of the price takes at least this many of the most expensive nodes for sale.
+    offers = provisioning.catalogue.offers
+    for_sale = compress(offers, limits.capped([1] * len(offers)))
+    if highest_price := max((offer.price for offer in for_sale), default=0):
         price = state.bounds()[PRICE]
         nodes_for_price = -(-price.value // highest_price)  # rounded up
         state.incumbent.add_bound(Bound(NEW_NODES_TIER, nodes_for_price, price.source, price.given))

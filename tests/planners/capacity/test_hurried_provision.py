@@ -27,6 +27,7 @@ from kubestow.planners.packing.priced_model import base_model
 from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.terminal.output import console
 from kubestow.solver.deadline import Deadline, use_clock
+from kubestow.solver.plans.bound import Source
 from kubestow.solver.search.scheduler import schedule
 
 PODS = cluster(pod("p").label(app="x").req(cpu="1").times(5))
@@ -121,7 +122,7 @@ def test_progress_gives_the_best_price_with_its_bound():
     state = search.search(problem, None, Deadline.after(OPTIONS.time_limit), steps.append).state
     assert "local search" in steps  # before the first packing, there is no price
     state.announce_search("local search")
-    assert steps[-1] == "local search (price 3, bound 3)"
+    assert steps[-1] == "local search (pods 5, price 3, bound 3)"
 
 
 def test_a_plan_that_leaves_pods_pending_comes_with_the_bound_for_placing_all(monkeypatch):
@@ -130,6 +131,20 @@ def test_a_plan_that_leaves_pods_pending_comes_with_the_bound_for_placing_all(mo
     answer = provision(PODS, catalogue(), apply_changes, options=OPTIONS)
     assert (answer.purchase.scheduled, answer.tiers[1].name, answer.tiers[1].bound) == (0, "price", 0)
     assert answer.notes[0].startswith("placing all 5 pods that may fit costs at least 3;")
+
+
+def test_a_group_that_is_full_does_not_weaken_the_bound_on_nodes(monkeypatch):
+    def bound_price(state, _):
+        state.try_purchase((3, 0))
+        state.add_bound("price", 3_000_000, state.values_above(1), Source.AGGREGATE_RELAXATION)
+
+    monkeypatch.setattr(search, "_improve", bound_price)
+    template = {"allocatable": {"cpu": "2"}}
+    groups = [{"name": "small", "price": 1}, {"name": "full", "price": 9, "max": 0}]
+    document = {"kind": "NodeGroups", "nodeGroups": [group | {"template": template} for group in groups]}
+    monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
+    problem = trial.ProvisioningProblem(PODS, read_catalogue("g.yaml", document), OPTIONS, apply_changes)
+    assert search.search(problem, None, Deadline.after(60), lambda _: None).bounds["nodes"].value == 3
 
 
 def test_only_the_capacity_that_unplaced_pods_need_has_a_price():
