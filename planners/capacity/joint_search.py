@@ -85,8 +85,8 @@ class BuyingState(PlannerState):
         price, bound = self.costs[self.names.index(tiers.PRICE)], self.bound(tiers.PRICE, self.costs)
         n_placed = -sum(self.costs[: len(self.provisioning.levels)])
         placed = f"pods {n_placed}, " if n_placed > 0 else ""
-        best = f" ({placed}price {price / PRICE_SCALE:g}, bound {bound / PRICE_SCALE:g})" if price else ""
-        self.announce_step(step + best)
+        best = f"{placed}price {price / PRICE_SCALE:.15g}, bound {bound / PRICE_SCALE:.15g}"
+        self.announce_step(f"{step} ({best})" if price else step)
 
     def counted_bound(self, name: str) -> int:
         """Return all pending pods for a placement tier, and 0 for a cost."""

@@ -114,8 +114,9 @@ def _price_of_most_pods(result: PurchaseResult) -> Iterator[str]:
     n_pods, price = result.state.bounds_of_most_pods()
     if price > result.bounds[PRICE].value:
         yield (
-            f"placing all {n_pods} pods that may fit costs at least {price / PRICE_SCALE:g}; the price tier "
-            f"has a weaker bound, because that applies to placing {sum(result.best.placed_by_level)}"
+            f"reaching the bound of every placement tier ({n_pods} pods) costs at least "
+            f"{price / PRICE_SCALE:.15g}; the price tier's bound is weaker, because it applies to the "
+            f"{sum(result.best.placed_by_level)} pods of this plan"
         )
 
 

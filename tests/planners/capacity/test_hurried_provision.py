@@ -128,9 +128,9 @@ def test_progress_gives_the_best_price_with_its_bound():
 def test_a_plan_that_leaves_pods_pending_comes_with_the_bound_for_placing_all(monkeypatch):
     monkeypatch.setattr(search, "_improve", lambda state, _: schedule(state, [AggregateBounds(state, [])], 1))
     monkeypatch.setattr(LateGreedy, "finish", lambda *_: iter(()))
-    answer = provision(PODS, catalogue(), apply_changes, options=OPTIONS)
+    answer = provision(PODS, catalogue(price=1.333333), apply_changes, options=OPTIONS)
     assert (answer.purchase.scheduled, answer.tiers[1].name, answer.tiers[1].bound) == (0, "price", 0)
-    assert answer.notes[0].startswith("placing all 5 pods that may fit costs at least 3;")
+    assert "every placement tier (5 pods) costs at least 3.999999;" in answer.notes[0]  # not rounded up
 
 
 def test_a_group_that_is_full_does_not_weaken_the_bound_on_nodes(monkeypatch):
