@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 name = names.NODE_RESOURCES_FIT
 
-# For at most this many pods, one comparison for each pod is faster than a division.
+# A class of at most this many pods is bounded with one comparison for each pod, instead of a division.
 _FEW_PODS: Final = 12
 
 

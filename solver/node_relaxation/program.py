@@ -257,6 +257,7 @@ class _Packer:
         amounts = demand[users, dimensions].astype(np.int64) * np.where(users < self._n_pending, 1, -1)
         capacity = np.column_stack((first_row + dimensions * n_types, np.full(len(users), type_key), amounts))
         variables = np.append(np.repeat(np.arange(len(demand)), list(map(len, self._terms))), users)
+        # As `group_by`, whose 32 bits cannot hold amounts of memory.
         start = np.append(0, np.bincount(variables, minlength=len(demand)).cumsum())
         return start, np.vstack((coupling, capacity))[variables.argsort(kind="stable")]
 

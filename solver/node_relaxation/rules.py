@@ -120,8 +120,8 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
         n_raising_pods = max(n_raising_pods - 1, 0)
     counts = running.tolist()
     high = _highest_minimum(model, counter.key, counts, pending, n_raising_pods)
-    relaxed.limit += high
-    return Ceiling(relaxed, Minimum(low=min(counts), high=high, running=running, raising_classes=pending))
+    minimum = Minimum(low=min(counts), high=high, running=running, raising_classes=pending)
+    return Ceiling(replace(relaxed, limit=counter.limit + high), minimum)
 
 
 def _highest_minimum(
@@ -176,8 +176,10 @@ def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
         # The knapsacks handle the ceilings of single nodes.
         if len(counter.nodes_of_fixed_pods) and not model.keys.is_per_node(counter.key):
             fixed = by_domain(model, counter.key, counter.nodes_of_fixed_pods)
+            if fixed.max(initial=0) < counter.limit:
+                continue  # no domain is full
             matching = set(counter.matching)
-            for cls in counter.carriers if fixed.max(initial=0) >= counter.limit else ():
+            for cls in counter.carriers:
                 with_new_pod = fixed + 1 if cls in matching else fixed
                 restrict(cls, counter.key, with_new_pod <= counter.limit)
     for counter in with_checkpoints(model.counters):
