@@ -47,10 +47,16 @@ class Binding:
         self._volumes_not_assumed = calls(volumes, PRE_BIND) and not calls(volumes, RESERVE)
         self._devices_not_chosen = calls(devices, RESERVE) and not calls(devices, FILTER)
         self._devices_not_reserved = calls(devices, PRE_BIND) and not calls(devices, RESERVE)
+        self.may_fail = bool(
+            self._missing_state_error
+            or self._volumes_not_assumed
+            or self._devices_not_chosen
+            or self._devices_not_reserved
+        )
 
     def can_never_bind(self, i: int) -> bool:
         """Whether pod i can never be bound, in any state."""
-        return (
+        return self.may_fail and (
             self._missing_state_error is not None
             or self._volume_error(i) is not None
             or self._never_allocates(i)

@@ -4,9 +4,12 @@ Most plugins compute the same PreFilter data for a pod class in every cycle, so 
 Only the other, *stateful* plugins run again.
 """
 
-from typing import TYPE_CHECKING, Any, NamedTuple
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
 
-from ..plugins import FilterPlugin
+from ..definitions import names
+from ..plugins.base import DomainFilter, FilterPlugin, StaticFilter
 
 if TYPE_CHECKING:
     import numpy as np
@@ -46,19 +49,47 @@ class CycleState:
         self.excluded_nodes: NDArray[np.bool_] | None = None
 
 
-class CachedPreFilter(NamedTuple):
+class PluginOrder:
+    """The plugins that may apply to a pod, in order. Many classes of pods share one.
+
+    Attributes
+    ----------
+    stateful : sequence of FilterPlugin
+        The plugins whose PreFilter runs in every cycle.
+    filters : sequence of FilterPlugin
+        The filters that are stateful or have constant data.
+    stateful_for_node : list of FilterPlugin
+        The stateful plugins whose PreFilter must run even to filter a single node.
+    node_filters : list of (FilterPlugin, bool, DomainFilter or None)
+        Each of `filters`, whether it is static, and the plugin again if it is a `DomainFilter`.
+    """
+
+    __slots__ = ("filters", "node_filters", "stateful", "stateful_for_node")
+
+    def __init__(self, stateful: Sequence[FilterPlugin], filters: Sequence[FilterPlugin]) -> None:
+        self.stateful = stateful
+        self.filters = filters
+        # A user's subclass may override the methods that `node_rejection` bypasses.
+        direct: dict[FilterPlugin, DomainFilter] = {
+            p: p for p in stateful if isinstance(p, DomainFilter) and p.name in names.BUILT_IN
+        }
+        self.stateful_for_node = [p for p in stateful if p not in direct]
+        self.node_filters = [(p, isinstance(p, StaticFilter), direct.get(p)) for p in filters]
+
+
+@dataclass(slots=True, eq=False)
+class CachedPreFilter:
     """The cached PreFilter results of one class of pods.
 
     Attributes
     ----------
     constant_data : dict
         The data of each state-independent plugin that does not skip the pod.
-    stateful : list of FilterPlugin
-        The plugins that run in every cycle, in order.
+    order : PluginOrder
     excluded_nodes : bool[N] or None
         As in `CycleState`.
     """
 
     constant_data: dict[FilterPlugin, Any]
-    stateful: list[FilterPlugin]
+    order: PluginOrder
     excluded_nodes: "Bools | None" = None

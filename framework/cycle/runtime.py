@@ -12,7 +12,7 @@ without reasons.
 Source: kube-scheduler 1.34.1 framework/runtime/framework.go, schedule_one.go.
 """
 
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -23,7 +23,7 @@ from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
-from ..index.caches import Dependency, cached, cached_values, recently_used
+from ..index.caches import Dependency, cached, recently_used
 from ..loops.active import loops_for
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
@@ -36,7 +36,7 @@ from ..state.nominations import pod_priorities
 from ..state.state import NO_ALLOCATIONS
 from .binding import Binding
 from .class_view import ClassView, ClassViews
-from .cycle_state import CachedPreFilter, CycleState
+from .cycle_state import CachedPreFilter, CycleState, PluginOrder
 from .filter_result import STATUS_OUTSIDE, FilterResult, FilterRun, StaticResult
 from .node_filter import NodeFilter
 from .node_rules import READ_ONLY_NODE_RULES, node_rules_key
@@ -60,6 +60,9 @@ _REASONS_BY_VERDICTS: Final = frozenset(
 
 Preemption resolves none of their rejections.
 """
+
+_PreFilterResult = tuple[dict[FilterPlugin, Any], Status | None]
+"""The data of each plugin that does not skip a pod, and PreFilter's rejection, if any."""
 
 
 class Framework:
@@ -122,9 +125,12 @@ class Framework:
         )
         self._sharing = [p for p in self._pre_filter_order if p.name in READ_ONLY_NODE_RULES]
         self._not_sharing = [p for p in self._pre_filter_order if p not in self._sharing]
+        self._nothing_cached = CachedPreFilter({}, PluginOrder(self._pre_filter_order, self._filters))
         self._pre_filters_by_node_rules: dict[int, CachedPreFilter] = {}
         self._cached_pre_filters: dict[int, CachedPreFilter] = {}
         self._last: tuple[tuple[int, int], CycleState] | None = None  # by state version and class
+        self._last_for_node: tuple[tuple[int, int], _PreFilterResult] | None = None  # of `filter_node`
+        self._orders: dict[Hashable, PluginOrder] = {}
         self._relevant: dict[Hashable, RelevantPods | None] = {}
         self._relevant_size = 0
         self._shareable_filters = {
@@ -145,29 +151,21 @@ class Framework:
         key = state.version, info.cls
         if self._last is not None and self._last[0] == key:
             return self._last[1]
-        if (constant := self._cached_pre_filters.get(info.cls_ignoring_claims)) is None:
-            constant = self._cached_pre_filters[info.cls_ignoring_claims] = self._constant_pre_filters(
-                state, i
-            )
+        constant = self._cached_pre_filters.get(info.cls_ignoring_claims) or self._constant_pre_filters(
+            state, i
+        )
         cycle = CycleState(i)
-        data_by_plugin, stateful, cycle.excluded_nodes = constant
-        if stateful:
-            data_by_plugin = data_by_plugin.copy()
-        for plugin in stateful:
-            data = plugin.pre_filter(state, i)
-            if isinstance(data, Status):
-                cycle.rejected = data
-                if data.code in (Code.UNRESOLVABLE, Code.ERROR):
-                    break
-            elif data is not None:
-                data_by_plugin[plugin] = data
-        cycle.active_filters = [(p, data_by_plugin[p]) for p in self._filters if p in data_by_plugin]
+        cycle.excluded_nodes = constant.excluded_nodes
+        data_by_plugin, order = constant.constant_data, constant.order
+        if order.stateful:
+            data_by_plugin, cycle.rejected = _run_pre_filters(order.stateful, data_by_plugin, state, i)
+        cycle.active_filters = [(p, data_by_plugin[p]) for p in order.filters if p in data_by_plugin]
         cycle.filters_sequentially = not self._sequential_filters.isdisjoint(data_by_plugin)
         self._last = key, cycle
         return cycle
 
     def _constant_pre_filters(self, state: "State", i: int) -> CachedPreFilter:
-        """Run the PreFilters that do not depend on the state.
+        """Run the PreFilters that do not depend on the state, and cache their results.
 
         A rejection is not cached, because an earlier plugin may reject the pod first. The result for
         ResourceClaims always depends on the state, so pods that differ only in their claims
@@ -175,25 +173,27 @@ class Framework:
         """
         key = node_rules_key(self.cluster, i)
         if (shared := self._pre_filters_by_node_rules.get(key)) is None:
-            shared = self._with_pre_filters(
-                CachedPreFilter({}, self._pre_filter_order), state, i, self._sharing
-            )
-            shared = shared._replace(excluded_nodes=self._excluded_nodes(i, shared.constant_data))
+            shared = self._with_pre_filters(self._nothing_cached, state, i, self._sharing)
+            shared.excluded_nodes = self._excluded_nodes(i, shared.constant_data)
             self._pre_filters_by_node_rules[key] = shared
-        return self._with_pre_filters(shared, state, i, self._not_sharing)
+        constant = self._with_pre_filters(shared, state, i, self._not_sharing)
+        self._cached_pre_filters[self.cluster.pods[i].cls_ignoring_claims] = constant
+        return constant
 
-    @staticmethod
     def _with_pre_filters(
-        earlier: CachedPreFilter, state: "State", i: int, plugins: list[FilterPlugin]
+        self, earlier: CachedPreFilter, state: "State", i: int, plugins: list[FilterPlugin]
     ) -> CachedPreFilter:
         """Add the results of those of some further plugins that are constant for pod i."""
-        data_by_plugin, stateful = earlier.constant_data.copy(), earlier.stateful.copy()
+        data_by_plugin, stateful = earlier.constant_data.copy(), list(earlier.order.stateful)
         for plugin in plugins:
             if plugin.is_state_independent(i) and not isinstance(data := plugin.pre_filter(state, i), Status):
                 stateful.remove(plugin)
                 if data is not None:
                     data_by_plugin[plugin] = data
-        return CachedPreFilter(data_by_plugin, stateful, earlier.excluded_nodes)
+        if (order := self._orders.get(key := (tuple(stateful), *data_by_plugin))) is None:
+            filters = [p for p in self._filters if p in stateful or p in data_by_plugin]
+            order = self._orders[key] = PluginOrder(stateful, filters)
+        return CachedPreFilter(data_by_plugin, order, earlier.excluded_nodes)
 
     def _excluded_nodes(self, i: int, data_by_plugin: Mapping[FilterPlugin, Any]) -> Bools | None:
         """Return the nodes that are not filtered because pod i's node affinity lists others by name."""
@@ -269,20 +269,32 @@ class Framework:
         The filters named in `skip` are ignored. A node passes if the filters' rules allow it, even if
         kube-scheduler's device search would miss the solution (`FilterPlugin.check_exactly`).
         """
-        cycle = self.pre_filter(state, i)
-        if cycle.rejected is not None:
-            return cycle.rejected
-        if cycle.excluded_nodes is not None and cycle.excluded_nodes[n]:
+        info = self.cluster.pods[i]
+        constant = self._cached_pre_filters.get(info.cls_ignoring_claims) or self._constant_pre_filters(
+            state, i
+        )
+        data_by_plugin, order = constant.constant_data, constant.order
+        if order.stateful_for_node:
+            key = state.version, info.cls
+            if self._last_for_node is None or self._last_for_node[0] != key:
+                self._last_for_node = key, _run_pre_filters(order.stateful_for_node, data_by_plugin, state, i)
+            data_by_plugin, rejection = self._last_for_node[1]
+            if rejection is not None:
+                return rejection
+        if constant.excluded_nodes is not None and constant.excluded_nodes[n]:
             return STATUS_OUTSIDE
-        for plugin, data in cycle.active_filters:
-            # The data of a static filter is its verdict for each node, so a pass needs no fork.
-            if (isinstance(plugin, StaticFilter) and not data.item(n)) or plugin.name in skip:
+        for plugin, is_static, domain_filter in order.node_filters:
+            if skip and plugin.name in skip:
                 continue
-            fork = plugin.fork(data, state, i, n)
-            verdict = plugin.check_exactly(fork)
-            if verdict:
-                return plugin.status(fork, verdict)
-        return self._binding.error(state, i) or SUCCESS
+            if domain_filter is not None:
+                if (rejection := domain_filter.node_rejection(state, i, n)) is not None:
+                    return rejection
+            # The data of a static filter is its verdict for each node, so a pass needs no fork.
+            elif (data := data_by_plugin.get(plugin)) is not None and (not is_static or data.item(n)):
+                fork = plugin.fork(data, state, i, n)
+                if verdict := plugin.check_exactly(fork):
+                    return plugin.status(fork, verdict)
+        return (self._binding.may_fail and self._binding.error(state, i)) or SUCCESS
 
     def bindable(self, state: "State", i: int, *, nominated: bool = False) -> Ints:
         """Return the nodes to which pod i may be bound now; `nominated` as in `filter_all`."""
@@ -424,11 +436,13 @@ class Framework:
         self._static_masks.forget()
         self._static_results.clear()
         self._last = None
+        self._last_for_node = None
         self._views.mark_changed(nodes)
 
     def forget_pods(self) -> None:
         """Clear the per-pod caches after pods of existing classes were added."""
         self._last = None
+        self._last_for_node = None
         self._relevant = {}
         self._relevant_size = 0
 
@@ -482,17 +496,36 @@ class Framework:
         return np.zeros(len(nodes), dtype=np.int64)
 
 
+def _run_pre_filters(
+    plugins: Sequence[FilterPlugin], constant_data: dict[FilterPlugin, Any], state: "State", i: int
+) -> _PreFilterResult:
+    """Run some stateful PreFilters for pod i, and add their data to a copy of the constant data."""
+    data_by_plugin, rejection = constant_data.copy(), None
+    for plugin in plugins:
+        data = plugin.pre_filter(state, i)
+        if isinstance(data, Status):
+            rejection = data
+            if data.code in (Code.UNRESOLVABLE, Code.ERROR):
+                break
+        elif data is not None:
+            data_by_plugin[plugin] = data
+    return data_by_plugin, rejection
+
+
 def framework_for(cluster: "Cluster", i: int) -> Framework:
     """Return the framework of pod i's profile; raises `KeyError` if its schedulerName has no profile."""
-    return _framework(cluster, cluster.pods[i].scheduler)
+    frameworks, scheduler = _frameworks(cluster), cluster.pods[i].scheduler
+    if (framework := frameworks.get(scheduler)) is None:
+        framework = frameworks[scheduler] = Framework(cluster, cluster.profiles[scheduler])
+    return framework
 
 
 @cached(Dependency.NODES | Dependency.SNAPSHOT)
-def _framework(cluster: "Cluster", scheduler: str) -> Framework:
-    """Build a profile's framework. It is updated in place for new pods and taints (`existing_frameworks`)."""
-    return Framework(cluster, cluster.profiles[scheduler])
+def _frameworks(cluster: "Cluster") -> dict[str, Framework]:
+    """Return the frameworks by profile. They are updated in place for new pods and taints."""
+    return {}
 
 
 def existing_frameworks(cluster: "Cluster") -> list[Framework]:
     """Return the frameworks that have been built so far, at most one for each profile."""
-    return cached_values(cluster, _framework)
+    return list(_frameworks(cluster).values())

@@ -119,6 +119,11 @@ class Domains:
         values: Ints = (per_domain if self.covers_all_nodes else np.append(per_domain, 0))[self._bins[nodes]]
         return values
 
+    def at_node(self, n: int, per_domain: Ints) -> int:
+        """Return `to_nodes` for one node."""
+        domain = self.bins.of[n]
+        return 0 if domain == self.size else per_domain.item(domain)
+
     def nodes_of(self, chosen: Bools) -> Bools:
         """Return the nodes of some domains (bool[size]); bool[N], shared."""
         if self.size > _FEW_DOMAINS:

@@ -50,7 +50,7 @@ class Status:
     @property
     def ok(self) -> bool:
         """Whether the pod passes."""
-        return self.code is Code.SUCCESS
+        return not self.code  # SUCCESS is 0, and looking up an enum member is slow
 
     @property
     def message(self) -> str:

@@ -104,11 +104,6 @@ def cached_attribute(depends_on: Dependency) -> Callable[[Callable[[Any], T]], c
     return decorate
 
 
-def cached_values(owner: CacheOwner, function: Hashable) -> list[Any]:
-    """Return the results that a cached function of several arguments holds now."""
-    return list(owner.caches.get(function, {}).values())
-
-
 def invalidate(owner: CacheOwner, changed: Dependency) -> None:
     """Drop the caches that depend on a changed part. A shallow copy of the owner keeps its own."""
     mask = changed.value

@@ -292,6 +292,17 @@ class StaticFilter(FilterPlugin):
         return self.node_shortfalls(i, n, verdict)
 
 
+class DomainFilter(FilterPlugin):
+    """A built-in filter whose PreFilter counts pods in all topology domains, and never rejects a pod."""
+
+    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+        """Return the status that PreFilter and `check` give node n, or None if it passes.
+
+        It reads only the counts that this node needs.
+        """
+        raise NotImplementedError
+
+
 class ScorePlugin(Plugin):
     """A plugin that ranks feasible nodes."""
 

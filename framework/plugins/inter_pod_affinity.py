@@ -27,13 +27,13 @@ from ...models.kubernetes.config import InterPodAffinityArgs, PluginArgs
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..definitions.domains import Domains
-from ..definitions.status import Code
+from ..definitions.status import Code, Status
 from ..index.affinity import AffinityTerm
 from ..index.matchers import Matcher
 from ..index.shortfalls import Shortfall, describe_selector, format_label, format_pod_names
 from ..rules.affinity import matches_all
 from ..rules.affinity_groups import TermKind, matching_term_groups, term_matcher
-from .base import MAX_NODE_SCORE, FilterPlugin, Nodes, ScorePlugin, Verdicts
+from .base import MAX_NODE_SCORE, DomainFilter, Nodes, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -73,7 +73,8 @@ class _Rules:
     self_match : bool
         Whether the pod matches its own required affinity terms.
     anti_affinity : list of _Rule
-        Count (c), for each topology key: the pods that this pod repels.
+        Count (c), for each topology key: the pods that this pod repels. It is the same list as `existing` if
+        the two are equal, as for replicas that repel each other.
     """
 
     existing: list[_Rule]
@@ -96,13 +97,18 @@ class _Counts:
 
 @dataclass(slots=True, eq=False)
 class _Fork:
-    """One node, and the changes that added and removed pods made to the counts of its domains."""
+    """One node, and the entries of `_Counts` for its domains; an entry is ignored if it lacks the label.
 
-    counts: _Counts
+    Added and removed pods change `existing` and `anti_affinity`. Their effect on (b) is in `added_matches`.
+    """
+
+    rules: _Rules
     node: int
     existing: list[int]
+    affinity: list[int]
+    total_matches: int
     anti_affinity: list[int]
-    affinity: int = 0
+    added_matches: int = 0
 
 
 @dataclass(slots=True, eq=False)
@@ -116,7 +122,7 @@ _PreferredTerm = tuple[Domains, Matcher, int]
 """A preferred term: its domains, the pods that count, and the weight of each (negative: repel)."""
 
 
-class InterPodAffinity(FilterPlugin, ScorePlugin):
+class InterPodAffinity(DomainFilter, ScorePlugin):
     """Filters by required terms, and scores the preferred terms of both incoming and existing pods."""
 
     name: ClassVar[str] = names.INTER_POD_AFFINITY
@@ -152,7 +158,9 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         existing = [_count(state, rule) for rule in rules.existing]
         if rules.affinity is None and not rules.anti_affinity and not any(map(np.count_nonzero, existing)):
             return None
-        counts = _Counts(rules, existing, [], 0, [_count(state, rule) for rule in rules.anti_affinity])
+        counts = _Counts(rules, existing, [], 0, existing)
+        if rules.anti_affinity is not rules.existing:
+            counts.anti_affinity = [_count(state, rule) for rule in rules.anti_affinity]
         if rules.affinity is not None:
             for domains in rules.affinity_domains:
                 counts.affinity.append(state.tally(rules.affinity.matcher, domains.bins))
@@ -178,7 +186,35 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
     def fork(self, data: _Counts, state: "State", i: int, n: int) -> _Fork:
         """Return the node with no change yet."""
-        return _Fork(data, n, [0] * len(data.existing), [0] * len(data.anti_affinity))
+        rules = data.rules
+        fork = _Fork(rules, n, [], [], data.total_matches, [])
+        for k, rule in enumerate(rules.existing):
+            fork.existing.append(rule.domains.at_node(n, data.existing[k]))
+        for k, rule in enumerate(rules.anti_affinity):
+            fork.anti_affinity.append(rule.domains.at_node(n, data.anti_affinity[k]))
+        for k, domains in enumerate(rules.affinity_domains):
+            fork.affinity.append(domains.at_node(n, data.affinity[k]))
+        return fork
+
+    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+        """Filter one node with a fork that is counted directly from the state."""
+        if (rules := self._rules(i)) is None:
+            return None
+        fork = _Fork(rules, n, [], [], 0, [])
+        for rule in rules.existing:
+            fork.existing.append(state.count_in_domain(rule.matcher, rule.domains.bins, n))
+        if rules.anti_affinity is rules.existing:
+            fork.anti_affinity += fork.existing
+        else:
+            for rule in rules.anti_affinity:
+                fork.anti_affinity.append(state.count_in_domain(rule.matcher, rule.domains.bins, n))
+        if rules.affinity is not None:
+            matcher, all_domains = rules.affinity.matcher, rules.affinity_domains
+            fork.affinity = [state.count_in_domain(matcher, domains.bins, n) for domains in all_domains]
+            if 0 in fork.affinity:  # only then does it matter whether the pod is the first of its group
+                fork.total_matches = sum(int(state.tally(matcher, each.bins).sum()) for each in all_domains)
+        verdict = self.check(fork)
+        return self.status(fork, verdict) if verdict else None
 
     def concerned(self, data: _Counts) -> Ints:
         """Return the pods that contribute to any of the counts."""
@@ -200,39 +236,32 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
 
     def _change(self, fork: _Fork, j: int, by: int) -> None:
         count_class = self.cluster.pods[j].count_class
-        rules = fork.counts.rules
+        rules = fork.rules
         for k, rule in enumerate(rules.existing):
             fork.existing[k] += by * rule.matcher.weight_by_count_class.get(count_class, 0)
         for k, rule in enumerate(rules.anti_affinity):
             fork.anti_affinity[k] += by * rule.matcher.weight_by_count_class.get(count_class, 0)
         if rules.affinity is not None:
-            fork.affinity += by * rules.affinity.matcher.weight_by_count_class.get(count_class, 0)
+            fork.added_matches += by * rules.affinity.matcher.weight_by_count_class.get(count_class, 0)
 
     def check(self, fork: _Fork) -> int:
         """Return the node's verdict, with the same precedence as `_verdicts`."""
-        counts, rules, n = fork.counts, fork.counts.rules, fork.node
+        rules, n = fork.rules, fork.node
         if rules.affinity_domains:
-            has_match = True
-            n_matches = counts.total_matches
-            for domains, per_domain in zip(rules.affinity_domains, counts.affinity, strict=True):
-                domain = int(domains.ids[n])
-                if domain < 0:
+            for domains in rules.affinity_domains:
+                if not domains.present[n]:
                     return _AFFINITY
-                # Upstream adds up terms with the same key, which does not change whether a count is zero.
-                has_match &= int(per_domain[domain]) + fork.affinity > 0
-                n_matches += fork.affinity
+            # Upstream adds up terms with the same key, which does not change whether a count is zero.
+            has_match = min(fork.affinity) + fork.added_matches > 0
+            n_matches = fork.total_matches + fork.added_matches * len(fork.affinity)
             is_first_of_group = n_matches == 0 and rules.self_match
             if not has_match and not is_first_of_group:
                 return _AFFINITY
-        for rule, per_domain, delta in zip(
-            rules.anti_affinity, counts.anti_affinity, fork.anti_affinity, strict=True
-        ):
-            domain = int(rule.domains.ids[n])
-            if domain >= 0 and int(per_domain[domain]) + delta > 0:
+        for k, count in enumerate(fork.anti_affinity):
+            if count > 0 and rules.anti_affinity[k].domains.present[n]:
                 return _ANTI_AFFINITY
-        for rule, per_domain, delta in zip(rules.existing, counts.existing, fork.existing, strict=True):
-            domain = int(rule.domains.ids[n])
-            if domain >= 0 and int(per_domain[domain]) + delta > 0:
+        for k, count in enumerate(fork.existing):
+            if count > 0 and rules.existing[k].domains.present[n]:
                 return _EXISTING
         return 0
 
@@ -272,7 +301,7 @@ class InterPodAffinity(FilterPlugin, ScorePlugin):
         facts = {"topologyKey": key, "selector": describe_selector(term.selector)}
         if self.cluster.domains(key).ids[n] < 0:
             return [Shortfall(key, f"the node has no label {key}", facts=facts)]
-        is_first_of_group = fork.counts.rules.self_match and not fork.counts.total_matches
+        is_first_of_group = fork.rules.self_match and not fork.total_matches
         if is_first_of_group or self._in_domain(term_matcher(self.cluster, *terms), n, key, state):
             return []
         subject = (
@@ -400,12 +429,13 @@ def _make_rules(cluster: "Cluster", i: int) -> _Rules | None:
         matcher = term_matcher(cluster, term)
         if matcher is not None:
             anti_affinity.setdefault(term.topology_key, []).append(matcher)
+    existing_rules = _rules_by_key(cluster, existing)
     return _Rules(
-        existing=_rules_by_key(cluster, existing),
+        existing=existing_rules,
         affinity_domains=affinity_domains,
         affinity=affinity,
         self_match=matches_all(cluster, terms.required_affinity, i),
-        anti_affinity=_rules_by_key(cluster, anti_affinity),
+        anti_affinity=existing_rules if anti_affinity == existing else _rules_by_key(cluster, anti_affinity),
     )
 
 

@@ -196,8 +196,10 @@ class NodeResourcesFit(LocalFilter, ScorePlugin):
         cluster = self.cluster
         if any(data.served_by_devices):
             data = self._requests_on(data, n)
-        allocatable, used = cluster.allocatable[:, n].tolist(), state.requested[:, n].tolist()
-        free = [allocatable[r] - used[r] for r in data.rows]
+        allocatable, used = cluster.allocatable, state.requested
+        free = []
+        for r in data.rows:
+            free.append(allocatable.item(r, n) - used.item(r, n))
         return _Fork(data, n, free, cluster.allowed_pods.item(n) - state.pod_count.item(n))
 
     def _requests_on(self, requests: ResourceRequests, n: int) -> ResourceRequests:

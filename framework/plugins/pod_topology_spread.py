@@ -30,12 +30,12 @@ from ...models.kubernetes.config import PluginArgs
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.domains import Bins, Domains
-from ..definitions.status import Code
+from ..definitions.status import Code, Status
 from ..index.caches import Dependency, cached
 from ..index.matchers import Matcher
 from ..index.shortfalls import Shortfall
 from ..rules import spread
-from .base import MAX_NODE_SCORE, FilterPlugin, ScorePlugin, Verdicts
+from .base import MAX_NODE_SCORE, DomainFilter, ScorePlugin, Verdicts
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -80,6 +80,10 @@ class _Rule:
     self_match: int
     min_domains: int
     below_min_domains: bool
+
+    def limit(self, min_count: int) -> int:
+        """Return the largest count at which a domain accepts the pod, given the smallest of any domain."""
+        return self.max_skew + (0 if self.below_min_domains else min_count) - self.self_match
 
     def within(self, counts: Ints, limit: int) -> Bools:
         """Return the nodes whose domain has a count of no more than `limit`; bool[N], shared."""
@@ -141,11 +145,6 @@ class _Count:
         verdicts[domain_ids < 0] = _NO_KEY
         return verdicts
 
-    def limit(self) -> int:
-        """Return the largest count at which a domain still accepts the pod."""
-        minimum = 0 if self.rule.below_min_domains else self.min_count
-        return self.rule.max_skew + minimum - self.rule.self_match
-
 
 @dataclass(slots=True, eq=False)
 class _Fork:
@@ -173,7 +172,7 @@ class _Preference:
     counts: list[_SoftCount]
 
 
-class PodTopologySpread(FilterPlugin, ScorePlugin):
+class PodTopologySpread(DomainFilter, ScorePlugin):
     """Filters by maxSkew, and prefers domains with fewer matching pods."""
 
     name: ClassVar[str] = names.POD_TOPOLOGY_SPREAD
@@ -205,7 +204,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Filter every node by its first constraint that fails."""
         verdicts: Verdicts | None = None
         for count in data:
-            fails = ~count.rule.within(count.counts, count.limit())
+            fails = ~count.rule.within(count.counts, count.rule.limit(count.min_count))
             # A node that has the label counts twice, which gives `_SKEWED`.
             rule_result = fails.view(np.uint8) + (fails & count.rule.domains.present).view(np.uint8)
             verdicts = rule_result if verdicts is None else verdicts + rule_result * (verdicts == 0)
@@ -216,7 +215,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         """Return the nodes on which no constraint fails."""
         passes: Bools | None = None
         for count in data:
-            rule_result = count.rule.within(count.counts, count.limit())
+            rule_result = count.rule.within(count.counts, count.rule.limit(count.min_count))
             passes = rule_result if passes is None else passes & rule_result
         assert passes is not None  # without a constraint the plugin skips
         return passes
@@ -270,14 +269,24 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
             domain = rule.domains.ids.item(fork.node)
             if domain < 0:
                 return _NO_KEY
-            if not delta:
-                if count.counts.item(domain) > count.limit():
-                    return _SKEWED
-                continue
-            matching, minimum = self._count_and_minimum(count, domain, delta)
-            if matching + rule.self_match - minimum > rule.max_skew:
+            if delta:
+                matching, minimum = self._count_and_minimum(count, domain, delta)
+            else:
+                matching, minimum = count.counts.item(domain), count.min_count
+            if matching > rule.limit(minimum):
                 return _SKEWED
         return 0
+
+    def node_rejection(self, state: "State", i: int, n: int) -> Status | None:
+        """Filter one node by its first constraint that fails."""
+        for rule in self._rules(i):
+            domain = rule.domains.ids.item(n)
+            if domain < 0:
+                return self.status(None, _NO_KEY)
+            matching, minimum = _count_one_domain(rule, state, domain)
+            if matching > rule.limit(minimum):
+                return self.status(None, _SKEWED)
+        return None
 
     def _count_and_minimum(self, count: _Count, domain: int, delta: int) -> tuple[int, int]:
         """Return the matching pods in a domain after a change there, and the global minimum then."""
@@ -288,7 +297,7 @@ class PodTopologySpread(FilterPlugin, ScorePlugin):
         minimum = min(others, matching) if delta else count.min_count
         return matching, minimum
 
-    def reasons(self, fork: _Fork, verdict: int) -> tuple[str, ...]:
+    def reasons(self, fork: _Fork | None, verdict: int) -> tuple[str, ...]:
         """Return the reason for a verdict."""
         return (MISSING_LABEL if verdict == _NO_KEY else MISMATCH,)
 
@@ -452,6 +461,17 @@ def _count(rule: _Rule, state: "State") -> _Count:
         return _Count(rule, counts, -1, _INFINITE)
     min_domain = numbers.item(counts[numbers].argmin())
     return _Count(rule, counts, min_domain, counts.item(min_domain))
+
+
+def _count_one_domain(rule: _Rule, state: "State", domain: int) -> tuple[int, int]:
+    """Return the matching pods of a domain, and `_Count.min_count`."""
+    _, numbers, bins = rule.eligible
+    occupied = {} if rule.matcher is None else state.sparse_tally(rule.matcher, bins, alive=True)
+    if occupied is None:
+        count = _count(rule, state)
+        return count.counts.item(domain), count.min_count
+    has_empty_domain = len(occupied) < len(numbers)
+    return occupied.get(domain, 0), 0 if has_empty_domain else min(occupied.values(), default=_INFINITE)
 
 
 def _round(values: NDArray[np.float64]) -> Ints:

@@ -107,6 +107,27 @@ class Counters:
             self._keys_by_class[count_class] = (*self._keys_by_class.get(count_class, ()), key)
         return counts
 
+    def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: "NDArray[np.int32]") -> int:
+        """Return one bin's count, including terminating pods. A few pods are counted without a counter."""
+        if (counts := self.sparse(matcher, bins, node_of, None)) is not None:
+            return counts.get(number, 0)
+        return self.get(matcher, bins, node_of, None).item(number)
+
+    def sparse(
+        self, matcher: Matcher, bins: Bins, node_of: "NDArray[np.int32]", terminating: Bools | None
+    ) -> dict[int, int] | None:
+        """Return the nonzero counts by bin, without a counter; None unless the matcher has few pods."""
+        if (pairs := self._members.if_few(matcher)) is None:
+            return None
+        counts: dict[int, int] = {}
+        bin_of_node = bins.of
+        for pod, weight in pairs:
+            if (n := node_of.item(pod)) >= 0 and (terminating is None or not terminating[pod]):
+                number = bin_of_node[n]
+                counts[number] = counts.get(number, 0) + weight
+        counts.pop(bins.size, None)  # the nodes that are in no bin
+        return counts
+
     def _drop(self, key: _Key) -> None:
         counter = self._counters.pop(key)
         self._cells -= len(counter.counts)

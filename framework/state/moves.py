@@ -14,7 +14,10 @@ if TYPE_CHECKING:
 
 
 class _Step:
-    """A dataclass that is pickled as its arguments, which is much faster than the default."""
+    """A dataclass that is pickled as its arguments, which is much faster than the default.
+
+    Do not modify a step. It is not frozen only because that doubles the time to create one.
+    """
 
     __slots__ = ()
     __match_args__: ClassVar[tuple[str, ...]]
@@ -23,7 +26,7 @@ class _Step:
         return type(self), tuple([getattr(self, name) for name in self.__match_args__])
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Bind(_Step):
     """A pending pod is bound to a node."""
 
@@ -31,14 +34,14 @@ class Bind(_Step):
     node: int
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Mark(_Step):
     """A running pod is evicted: it is terminating and still uses its capacity."""
 
     pod: int
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Leave(_Step):
     """A terminating pod leaves its node.
 

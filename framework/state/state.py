@@ -28,6 +28,7 @@ from ..volumes.state import VolumeState
 from .counters import Counters
 from .dirty_nodes import DirtyNodes
 from .nominations import Nominations
+from .totals import TotalsWriter
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Mapping, Sequence
@@ -107,6 +108,7 @@ class State:
     __slots__ = (
         "_counters",
         "_pods_on",
+        "_totals",
         "claims",
         "cluster",
         "dirty_nodes",
@@ -130,6 +132,7 @@ class State:
         self.requested: NDArray[Any] = np.zeros((len(cluster.resources), n), dtype=cluster.dtype)
         self.nonzero: NDArray[Any] = np.zeros((2, n), dtype=cluster.dtype)
         self.pod_count: Ints = np.zeros(n, dtype=np.int64)
+        self._totals: TotalsWriter | None = None  # made on the first change
         self.nominations = Nominations(cluster)
         self._pods_on: list[tuple[int, ...]] = [()] * n  # in order of arrival; copies share the tuples
         self._counters = Counters(cluster.count_class_members, n)
@@ -203,13 +206,10 @@ class State:
 
     def _change_totals(self, i: int, n: int, by: int) -> None:
         """Add pod i to the sums and counters of node n (by 1), or subtract it (by -1)."""
-        info, requested, nonzero = self.cluster.pods[i], self.requested, self.nonzero
-        for r, amount in enumerate(info.usage):  # a pod uses few resources, so this beats array operations
-            if amount:
-                requested[r, n] += by * amount
-        nonzero[0, n] += by * info.nonzero[0]
-        nonzero[1, n] += by * info.nonzero[1]
-        self.pod_count[n] += by
+        info, totals = self.cluster.pods[i], self._totals
+        if totals is None or totals.arrays[0] is not self.requested:  # a simulation may replace all three
+            totals = self._totals = TotalsWriter(self.requested, self.nonzero, self.pod_count)
+        totals.change(info, n, by)
         self._counters.change(info.count_class, n, by, 0 if self.terminating[i] else by)
 
     def remove(self, i: int, *, devices: bool = True) -> None:
@@ -251,7 +251,7 @@ class State:
 
     def _leave(self, i: int) -> int:
         """Take pod i off its node, which is returned."""
-        n = int(self.node_of[i])
+        n = self.node_of.item(i)
         pods = self._pods_on[n]
         position = pods.index(i)
         self._pods_on[n] = pods[:position] + pods[position + 1 :]
@@ -280,10 +280,10 @@ class State:
         self._set_terminating(i, terminating=False)
 
     def _set_terminating(self, i: int, *, terminating: bool) -> None:
-        if bool(self.terminating[i]) == terminating:
+        if self.terminating.item(i) == terminating:
             return
         self.terminating[i] = terminating
-        n = int(self.node_of[i])
+        n = self.node_of.item(i)
         if n >= 0:
             self._counters.change(self.cluster.pods[i].count_class, n, 0, -1 if terminating else 1)
             self.dirty_nodes.record(n)
@@ -356,6 +356,15 @@ class State:
         counts = self._counters.get(matcher, bins, self.node_of, excluded_pods)
         return counts[: bins.size].copy()  # one more entry follows, for the nodes that `bins` excludes
 
+    def count_in_domain(self, matcher: Matcher, bins: Bins, n: int) -> int:
+        """Return the entry of `tally` for node n's domain; 0 if `bins` excludes the node."""
+        domain = bins.of[n]
+        return 0 if domain == bins.size else self._counters.in_bin(matcher, bins, domain, self.node_of)
+
+    def sparse_tally(self, matcher: Matcher, bins: Bins, *, alive: bool = False) -> dict[int, int] | None:
+        """Return the nonzero entries of `tally` by domain; None if the matcher has more than a few pods."""
+        return self._counters.sparse(matcher, bins, self.node_of, self.terminating if alive else None)
+
     def copy(self) -> State:
         """Return an independent copy."""
         other = object.__new__(type(self))
@@ -365,6 +374,7 @@ class State:
         other.requested = self.requested.copy()
         other.nonzero = self.nonzero.copy()
         other.pod_count = self.pod_count.copy()
+        other._totals = None
         other.nominations = self.nominations.copy()
         other._pods_on = self._pods_on.copy()
         other._counters = self._counters.copy()

@@ -1,5 +1,6 @@
 """Properties of the state and of the two ways of filtering, over random rounds that mix every family."""
 
+import pickle
 from random import Random
 
 import numpy as np
@@ -12,6 +13,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.cycle.node_filter import NodeFilter
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.state.state import State
+from kubestow.framework.state.totals import TotalsWriter
 
 SEEDS = range(25)
 
@@ -76,7 +78,9 @@ def test_counting_few_pods_in_a_loop_matches_counting_with_arrays(seed, monkeypa
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_single_node_and_batch_filters_agree(seed):
+@pytest.mark.parametrize("few_pods", [0, 32])
+def test_single_node_and_batch_filters_agree(seed, few_pods, monkeypatch):
+    monkeypatch.setattr("kubestow.framework.index.matchers._FEW_PODS", few_pods)
     state, rng = random_state(seed)
     cluster_index = state.cluster
     for i in cluster_index.pending:
@@ -123,6 +127,28 @@ def test_dry_run_verdict_matches_real_removal(seed):
         assert dry_run.check() == framework.filter_node(state, i, n)
         compared += 1
     require(compared)
+
+
+@pytest.mark.parametrize("dtype", [np.int64, object])
+def test_unpickled_totals_writer_changes_the_unpickled_arrays(dtype):
+    [info] = build_cluster(cluster(node("a"), pod("p"))).pods
+    info.usage, info.nonzero = (3, 0, 5), (3, 7)
+    arrays = np.zeros((3, 2), dtype), np.zeros((2, 2), dtype), np.zeros(2, np.int64)
+    writer, copies = pickle.loads(pickle.dumps((TotalsWriter(*arrays), arrays)))
+    writer.change(info, 1, -1)
+    assert [array[..., 1].tolist() for array in copies] == [[-3, 0, -5], [-3, -7], -1]
+
+
+@pytest.mark.parametrize("few_pods", [0, 32])
+def test_counts_for_one_node_match_the_tally(few_pods, monkeypatch):
+    monkeypatch.setattr("kubestow.framework.index.matchers._FEW_PODS", few_pods)
+    nodes = node("a").label(rack="1"), node("b").label(rack="1"), node("c").label(rack="2"), node("d")
+    index = build_cluster(cluster(*nodes, *(pod(name).on(name) for name in "abd"), pod("pending")))
+    state, matcher, bins = State.initial(index), index.matchers.all_of(()), index.domains("rack").bins
+    state.mark_terminating(0)
+    assert state.tally(matcher, bins).tolist() == [2, 0]
+    assert [state.count_in_domain(matcher, bins, n) for n in range(4)] == [2, 2, 0, 0]
+    assert state.sparse_tally(matcher, bins, alive=True) == ({0: 1} if few_pods else None)
 
 
 def test_a_copy_is_independent():
