@@ -12,7 +12,7 @@ offers the carriers only in *bundles* with one matching pod.
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -40,6 +40,13 @@ class Affinity(NamedTuple):
     is_satisfied: Bools
 
 
+def shares_domain(domain: Ints, nodes: Ints) -> Bools:
+    """Return which nodes have the same `domain` as one of `nodes`, even if that is -1."""
+    is_occupied = np.zeros(len(domain) + 1, dtype=np.bool_)
+    is_occupied[domain[nodes]] = True
+    return is_occupied[domain]
+
+
 def affinities_of(model: NodeModel) -> Iterator[Affinity]:
     """Yield the required terms of all pending pods. A victim satisfies a term too: it may leave last."""
     cluster, carriers_by_terms = model.cluster, defaultdict(list)
@@ -48,13 +55,14 @@ def affinities_of(model: NodeModel) -> Iterator[Affinity]:
             names.INTER_POD_AFFINITY
         ):
             carriers_by_terms[terms, matches_all(cluster, terms, pod)].append(cls)
+    domains_by = cache(lambda key: cluster.domains(key).ids.astype(np.int64))
     for (terms, can_be_first), carriers in carriers_by_terms.items():
         classes, running = model.select(
             terms[0].namespaces, terms[0].selector, partial(matches_all, cluster, terms)
         )
         for number, term in enumerate(terms):
-            domain = cluster.domains(term.topology_key).ids.astype(np.int64)
-            is_satisfied = np.isin(domain, domain[model.initial_nodes[running]]) | can_be_first
+            domain = domains_by(term.topology_key)
+            is_satisfied = shares_domain(domain, model.initial_nodes[running]) | can_be_first
             name = f"{cluster.pods[model.classes[carriers[0]][0]].key},term={number}"
             yield Affinity(name, carriers, classes, domain, is_satisfied)
 

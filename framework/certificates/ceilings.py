@@ -16,13 +16,11 @@ import numpy as np
 from ..definitions import names
 from ..rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
 from ..rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
+from .partition import Partition
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
 
-    from numpy.typing import NDArray
-
-    from ..definitions.arrays import Bools, Ints
     from ..index.affinity import AffinityTerm
     from ..index.cluster import Cluster
     from ..rules.spread import SpreadConstraint
@@ -41,26 +39,23 @@ class Ceiling:
     name : str
         The name in certificates, such as `default/web-0,spread=0` for that pod's first hard spread
         constraint. It is empty for the anti-affinity of running pods, to which no certificate refers.
-    domain : int32[N]
-        Each node's domain, as a number for its value of the topology `key`; -1 if the node is not counted.
-    existing_domains : bool array
-        Which domains have a counted node, in the shape of `by_domain`. It is shared.
+    partition : Partition
+        The counted nodes, divided by their values of the topology `key`.
     carriers, counted : list of int
         The classes of pending pods that must obey the limit, and those that count toward it.
-    running : list of int
-        The running pods that count toward the limit unless they are evicted.
+    running : dict
+        The domain of each running pod that counts toward the limit unless it is evicted.
     raising_classes : list of int or None
         The classes whose pods can raise the minimum; None if the minimum is always 0.
     """
 
     name: str
     key: str
-    domain: NDArray[np.int32]
-    existing_domains: Bools
+    partition: Partition
     limit: int
     carriers: list[int]
     counted: list[int]
-    running: list[int]
+    running: dict[int, int]
     raising_classes: list[int] | None = None
 
     @property
@@ -73,17 +68,11 @@ class Ceiling:
         """Whether all classes that have the constraint count toward its limit."""
         return set(self.carriers) <= set(self.counted)
 
-    def by_domain(self, nodes: Ints) -> Ints:
-        """Count how many of `nodes` lie in each domain. A node counts as often as it is listed.
 
-        The result has an extra last entry of zero, so that it can be indexed with the domain -1.
-        """
-        return np.bincount(self.domain[nodes] + 1, minlength=len(self.existing_domains) + 1)[1:]
-
-
-def _existing_domains(domain: NDArray[np.int32]) -> Bools:
-    """Return `Ceiling.existing_domains`."""
-    return np.append(np.bincount(domain + 1)[1:] > 0, False)
+def _domain_by_pod(model: NodeModel, partition: Partition, running: list[int]) -> dict[int, int]:
+    """Return the domains of those running pods that are on a counted node."""
+    domain_of, node_of = partition.domain.item, model.initial_nodes.item
+    return {pod: domain for pod in running if (domain := domain_of(node_of(pod))) >= 0}
 
 
 def constraint_name(cluster: Cluster, pod: int, constraint: AffinityTerm | SpreadConstraint) -> str:
@@ -113,11 +102,11 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
             for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
                 classes_with_term[term].append(cls)
     for pod in cluster.bound:
-        for term in dict.fromkeys(required_anti_affinity(cluster, pod)):
+        for term in required_anti_affinity(cluster, pod):
             running_with_term[term].append(pod)
-    existing_domains = cache(lambda key: _existing_domains(cluster.domains(key).ids))
+    partition_by = cache(lambda key: Partition(cluster.domains(key).ids))
     for term in {**classes_with_term, **running_with_term}:
-        key, domain = term.topology_key, cluster.domains(term.topology_key).ids
+        key, partition = term.topology_key, partition_by(term.topology_key)
         # kube-scheduler resolves a term's namespaces in one way if the term belongs to the pod being bound
         # ("incoming"), and in another if it belongs to a pod on a node ("existing"). A pending pod may be
         # bound before or after the term's owner, so it must match in both ways.
@@ -133,12 +122,11 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
             yield Ceiling(
                 "",
                 key,
-                domain,
-                existing_domains(key),
+                partition,
                 limit=0,
                 carriers=matching_classes,
                 counted=[],
-                running=running_with_term[term],
+                running=_domain_by_pod(model, partition, running_with_term[term]),
             )
         # The term of a pending pod allows no other matching pod in its domain. That is a limit of 0, or of 1
         # if the pod matches its own term and is therefore counted too.
@@ -151,12 +139,11 @@ def _anti_affinity(model: NodeModel) -> Iterator[Ceiling]:
                 yield Ceiling(
                     name,
                     key,
-                    domain,
-                    existing_domains(key),
+                    partition,
                     limit,
                     carriers,
                     counted=matching_classes,
-                    running=matching_running,
+                    running=_domain_by_pod(model, partition, matching_running),
                 )
 
 
@@ -173,28 +160,26 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
         for constraint in hard_constraints(cluster, pod):
             _, carriers = groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))
             carriers[cls] = None  # an ordered set
-    # For each key and mask: the domain of each node, and the domains that exist.
-    domains: dict[tuple[str, int], tuple[NDArray[np.int32], Bools]] = {}
+    partitions: dict[tuple[str, int], Partition] = {}  # by key and mask
     for constraint, carriers in groups.values():
         pod, key = pods[next(iter(carriers))], constraint.topology_key
         eligible = eligible_nodes(cluster, pod, constraint)  # equal masks are one object
-        if (key, id(eligible)) not in domains:
-            domain = np.where(eligible, cluster.domains(key).ids, -1)
-            domains[key, id(eligible)] = domain, _existing_domains(domain)
-        domain, exists = domains[key, id(eligible)]
+        if (key, id(eligible)) not in partitions:
+            partitions[key, id(eligible)] = Partition(np.where(eligible, cluster.domains(key).ids, -1))
+        partition = partitions[key, id(eligible)]
         matches = partial(spread_matches, cluster, constraint, pod)
         matching_classes, matching_running = model.select(
             frozenset((constraint.namespace,)), constraint.selector, matches
         )
-        minimum_is_zero = np.count_nonzero(exists) < max(constraint.min_domains, 1)  # the rule of minDomains
+        running = [other for other in matching_running if not cluster.pods[other].terminating]
+        minimum_is_zero = len(partition.nodes) < max(constraint.min_domains, 1)  # the rule of minDomains
         yield Ceiling(
             name=constraint_name(cluster, pod, constraint),
             key=key,
-            domain=domain,
-            existing_domains=exists,
+            partition=partition,
             limit=constraint.max_skew,
             carriers=list(carriers),
             counted=[cls for cls in matching_classes if cls in carriers],
-            running=[other for other in matching_running if not cluster.pods[other].terminating],
+            running=_domain_by_pod(model, partition, running),
             raising_classes=None if minimum_is_zero else matching_classes,
         )

@@ -25,11 +25,11 @@ from ..volumes.attachments import UNLIMITED, attachments_of
 from ..volumes.pod_volumes import uses_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from ..definitions.arrays import Ints
     from ..dra.claims import Alternative
-    from ..dra.devices import Device
+    from ..dra.devices import Device, DeviceId
     from ..dra.state import ClaimState
     from ..index.cluster import Cluster
 
@@ -81,15 +81,15 @@ def _resources(cluster: Cluster, state: State) -> Iterator[Dimension]:
     """Yield the dimension of pod slots, and then one for each resource."""
     amounts = cluster.usage.copy()
     slots = np.ones(len(cluster.pods), dtype=np.int64)
+    demands = {i: demand for i in cluster.pending if (demand := resource_demand(cluster, i)) is not None}
+    if checked := list(demands):
+        # The filter checks a pod's demand, but once bound the pod occupies its `cluster.usage`. If they
+        # differ, only the smaller is sure not to be overstated.
+        amounts[checked] = np.minimum(amounts[checked], list(demands.values()))
     for i in cluster.pending:
-        demand = resource_demand(cluster, i)
-        if demand is None:  # the pod's profile checks neither resources nor pod slots
+        if i not in demands:  # the pod's profile checks neither resources nor pod slots
             amounts[i] = 0
             slots[i] = 0
-        else:
-            # The filter checks a pod's `demand`, but once bound the pod occupies its `cluster.usage`. If they
-            # differ, only the smaller is sure not to be overstated.
-            amounts[i] = np.minimum(amounts[i], demand)
         # A node that lacks an extended resource in its allocatable may provide it through DRA devices. If
         # there is such a node, the pod may not need any of the allocatable amount.
         for name in device_backed_resources(cluster, i):
@@ -104,14 +104,18 @@ def _ports(cluster: Cluster) -> Iterator[Dimension]:
     """Yield a dimension for each host port that a pending pod requests; a node has one unit of it."""
     pods = cluster.pods
     requesters = [i for i in _filtered(cluster, names.NODE_PORTS) if pods[i].ports]
-    holders = [i for i in cluster.bound if pods[i].ports]
+    holders = defaultdict(list)
+    for i in cluster.bound if requesters else ():
+        if pods[i].ports:
+            holders[pods[i].ports].append(i)
     for port in sorted({port for i in requesters for port in pods[i].ports}):
         free, amount = _zeros(cluster.n_nodes) + 1, _zeros(len(pods))
         overlapping = {port, port._replace(ip=ANY_ADDRESS)}
         amount[requesters] = [not overlapping.isdisjoint(pods[i].ports) for i in requesters]
-        for i in holders:
-            amount[i] = conflict([port], pods[i].ports)
-            free[pods[i].initial_node] -= amount[i]
+        for held_ports, members in holders.items():
+            if conflict([port], held_ports):
+                amount[members] = 1
+                np.subtract.at(free, [pods[i].initial_node for i in members], 1)
         yield Dimension(f"{port.ip}:{port.port}/{port.protocol}", free, amount)
 
 
@@ -194,28 +198,38 @@ def _devices(cluster: Cluster, state: State) -> Iterator[Dimension]:
     """Yield the dimensions of each selection of devices: their number, or their shares if they are shared."""
     if (claims := state.claims) is None:
         return
+    holders = _holders(cluster, claims)
     for number, (on_nodes, requests) in enumerate(device_selections(cluster, state)):
         if any(device.shared for _, device in on_nodes):
             yield from _shares(cluster, f"devices{number}", on_nodes, requests)
             continue
-        free, amount = _exclusive(cluster, claims, on_nodes)
+        free, amount = _exclusive(cluster, claims, holders, on_nodes)
         for pod, alternatives in requests:
             amount[pod] += min(alternative.count for alternative in alternatives)
         yield Dimension(f"devices{number}", free, amount)
 
 
-def _exclusive(cluster: Cluster, claims: ClaimState, devices: list[tuple[int, Device]]) -> tuple[Ints, Ints]:
-    """Return how many of some unshared devices are free on each node, and how many each pod holds.
-
-    A device in use is attributed to one pod that holds it on that node. Without such a pod it counts as free.
-    """
-    holders = {
+def _holders(cluster: Cluster, claims: ClaimState) -> dict[tuple[int, DeviceId], int]:
+    """Return one pod that holds each allocated device, by node and device."""
+    return {
         (cluster.pods[pod].initial_node, result.id): pod
         for key, allocation in claims.allocations.items()
         for pod in sorted(user for user in claims.reserved.get(key, ()) if isinstance(user, int))
         for result in allocation.results
         if not result.admin
     }
+
+
+def _exclusive(
+    cluster: Cluster,
+    claims: ClaimState,
+    holders: Mapping[tuple[int, DeviceId], int],
+    devices: list[tuple[int, Device]],
+) -> tuple[Ints, Ints]:
+    """Return how many of some unshared devices are free on each node, and how many each pod holds.
+
+    A device in use is attributed to one pod that holds it on that node. Without such a pod it counts as free.
+    """
     free, amount = _zeros(cluster.n_nodes), _zeros(len(cluster.pods))
     for node, device in devices:
         holder = holders.get((node, device.id))

@@ -189,16 +189,19 @@ class Knapsack:
         return np.asarray((amounts @ self._weights) >> _BITS)
 
     def _linear_bound(self, order: Ints, copies: Ints) -> _LinearBound:
-        return _LinearBound(self._profit[order], self._surrogate(self._demand[order]), copies)
+        return _LinearBound(self._profit[order], self._surrogate(self._demand)[order], copies)
 
     def _by_efficiency(self) -> Ints:
         """Return the items in order of decreasing profit per surrogate size.
 
         The order is exact, because two different quotients of these numbers differ by more than 2^-64.
         """
-        pairs = zip(self._profit.tolist(), self._surrogate(self._demand).tolist(), strict=True)
-        keys = [(profit << 64) // size if size else 1 << 128 for profit, size in pairs]
-        return np.array(sorted(range(len(keys)), key=keys.__getitem__, reverse=True), dtype=np.int64)
+        size = self._surrogate(self._demand)
+        # Long division gives profit · 2^64 // size in two parts, each of which fits in 64 bits.
+        high, remainder = np.divmod(self._profit << 32, np.maximum(size, 1))
+        low = (remainder << 32) // np.maximum(size, 1)
+        high[size == 0] = np.iinfo(np.int64).max
+        return np.lexsort((-low, -high))
 
     def _merge_equal_items(self, rules: ConditionalLimits) -> None:
         """Give the copies of equal items to the first of them."""

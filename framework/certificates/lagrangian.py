@@ -18,7 +18,7 @@ the profits of new pods and the costs of evictions. `node_subproblems` then buil
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -30,6 +30,7 @@ from .affinity import Affinity, with_bundles
 from .claims import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
 from .knapsack import ConditionalLimits, Items, Knapsack
+from .partition import UNLISTED, Partition
 from .quotas import Quotas
 
 if TYPE_CHECKING:
@@ -80,9 +81,11 @@ class Lagrangian:
         self._model = model
         self._placement_limits = placement_limits
         self._unused = dict(multipliers)  # each step below removes the rows that it adds
-        # Placing a pod of class c on node n earns `_class_profit[c] + _local_profit[c][n]`.
+        # Placing a pod of class c on node n earns `_class_profit[c] + _local_profit[c][n]`, plus the value of
+        # the node's domain in each of `_domain_profits[c]`.
         self._class_profit = np.zeros(len(model.classes), dtype=np.int64)
         self._local_profit: dict[int, Ints] = defaultdict(lambda: np.zeros(len(model.free), np.int64))
+        self._domain_profits: dict[int, list[tuple[Partition, dict[int, int]]]] = defaultdict(list)
         self._eviction_cost = np.zeros(len(model.initial_nodes), dtype=np.int64)  # by pod
         # Add the rows of the tiers and of the limits on evictions.
         limits = {**model.limits, **tier_limits}
@@ -104,16 +107,10 @@ class Lagrangian:
     def node_subproblems(self, bundled: Sequence[Affinity]) -> Iterator[Knapsack | int]:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placement_limits = self._model, self._placement_limits
-        profitable = np.flatnonzero(self._class_profit > 0)
-        classes = np.union1d(
-            profitable, [*self._local_profit, *(each.matching[0] for each in bundled)]
-        ).astype(np.int64)
-        profits = np.repeat(self._class_profit[classes, None], model.cluster.n_nodes, axis=1)
-        for cls, local in self._local_profit.items():
-            profits[np.searchsorted(classes, cls)] += local
+        classes, profits, bundled = self._items(bundled)
         copies = (placement_limits.copies[classes] * (profits > 0)).T  # by node, then position in `classes`
         pairs = defaultdict(list)  # by node: the positions of a carrier and of the match that it needs
-        for affinity in bundled if np.abs(profits).max(initial=0) < _MAX_BUNDLED_PROFIT else ():
+        for affinity in bundled:
             if affinity.carriers[0] in classes:
                 carrier, match = np.searchsorted(classes, [*affinity.carriers, *affinity.matching])
                 available = placement_limits.copies[affinity.matching[0]]
@@ -135,13 +132,36 @@ class Lagrangian:
                 continue
             pods = np.append(first_pods[new], running)
             profit = np.append(profits[new, node], self._eviction_cost[running])
-            items = Items(profit, model.amounts[pods], np.append(copies[node, new], np.ones_like(running)))
-            rules: Callable[[], ConditionalLimits] = partial(placement_limits.rules, node, pods.tolist())
+            demand = model.amounts.take(pods, axis=0)
+            items = Items(profit, demand, np.append(copies[node, new], np.ones_like(running)))
+            rules: Callable[[], ConditionalLimits] = partial(placement_limits.rules, node, pods)
             if pairs[node]:
                 items, rules = with_bundles(
                     items, capacity, rules, np.searchsorted(new, pairs[node]).tolist()
                 )
             yield Knapsack(items, capacity, rules) if len(items.profit) else 0
+
+    def _items(self, bundled: Sequence[Affinity]) -> tuple[Ints, Ints, Sequence[Affinity]]:
+        """Return the classes that may be in a knapsack, their profits by node, and the affinities to bundle.
+
+        Such a class is profitable on a node that can hold it, or is the match in a bundle.
+        """
+        matches = {each.matching[0] for each in bundled}
+        profitable = np.flatnonzero(self._class_profit > 0).tolist()
+        candidates = sorted({*profitable, *self._local_profit, *self._domain_profits, *matches})
+        classes: list[int] = []
+        profits = np.empty((len(candidates), self._model.cluster.n_nodes), dtype=np.int64)
+        for cls in candidates:
+            profit = profits[len(classes)]  # the next candidate overwrites it unless this one is kept
+            profit[:] = self._class_profit[cls] + self._local_profit.get(cls, 0)
+            for partition, by_domain in self._domain_profits.get(cls, ()):
+                if any(by_domain.values()):
+                    profit += partition.on_nodes(by_domain)
+            if bundled and np.abs(profit).max() >= _MAX_BUNDLED_PROFIT:
+                bundled = ()
+            if cls in matches or np.count_nonzero(self._placement_limits.copies[cls] * (profit > 0)):
+                classes.append(cls)
+        return np.array(classes, dtype=np.int64), profits[: len(classes)], bundled
 
     def _pop_multiplier(self, kind: str, pod: int) -> int:
         """Remove and return the multiplier of the row `kind[pod]`, or 0 if it is omitted."""
@@ -246,32 +266,27 @@ class Lagrangian:
         """
         # A ceiling without a name comes from a running pod's anti-affinity, and has no rows.
         ceilings = {ceiling.name: ceiling for ceiling in self._placement_limits.ceilings if ceiling.name}
-        last_steps = {ceiling: self._unused.pop(f"lastStep[{name}]", 0) for name, ceiling in ceilings.items()}
-        multipliers: dict[Ceiling, dict[str, Ints]] = defaultdict(dict)  # by ceiling, kind of row and domain
-        multipliers.update((ceiling, {}) for ceiling, multiplier in last_steps.items() if multiplier)
+        multipliers: dict[Ceiling, dict[tuple[str, int | None], int]] = defaultdict(dict)
+        for name in ceilings:
+            if last_step := self._unused.pop(f"lastStep[{name}]", 0):
+                multipliers[ceilings[name]]["lastStep", None] = last_step
         for name, multiplier in self._unused.items():
             match = _DOMAIN_ROW.fullmatch(name)
             if match is None or (ceiling := ceilings.get(match["ceiling"])) is None:
                 raise InvalidCertificate(f"the input has no row {name}")
-            kind, domain_name = match["kind"], match["domain"]
-            selected = ceiling.existing_domains
-            if domain_name is not None:
-                number = self._model.cluster.domains(ceiling.key).numbers.get(domain_name, -1)
-                selected = selected & (np.arange(len(selected)) == number)
-            if not selected.any():
+            domain, existing = None, ceiling.partition.nodes
+            if match["domain"] is not None:
+                domain = self._model.cluster.domains(ceiling.key).numbers.get(match["domain"], -1)
+            if not existing or (domain is not None and domain not in existing):
                 raise InvalidCertificate(f"the input has no row {name}")
-            multipliers[ceiling][kind] = multipliers[ceiling].get(kind, 0) + selected * multiplier
+            multipliers[ceiling][match["kind"], domain] = multiplier
         for ceiling, rows in multipliers.items():
-            zero = np.zeros_like(self._placement_limits.occupancy(ceiling).running)
-            cap, skew, minimum = (rows.get(kind, zero) for kind in ("ceiling", "skew", "minimum"))
-            self._add_ceiling(ceiling, cap, skew, minimum, last_steps[ceiling])
+            self._add_ceiling(ceiling, rows)
 
-    def _add_ceiling(self, ceiling: Ceiling, cap: Ints, skew: Ints, minimum: Ints, last_step: int) -> None:
+    def _add_ceiling(self, ceiling: Ceiling, rows: Mapping[tuple[str, int | None], int]) -> None:
         """Add a ceiling's rows, which are of the four kinds listed below.
 
-        The parameters `cap`, `skew`, `minimum` and `last_step` are the multipliers of these four kinds, in
-        that order. The arrays have an entry for each domain, and a last one for the nodes that the ceiling
-        does not count.
+        `rows` has the multipliers by kind and domain. The domain None stands for the sum over all domains.
 
         A domain that receives a carrier may end with `limit` more counted pods than the minimum over all
         domains. That minimum is between `low` and `high`, so a variable t in [0, 1] gives it as
@@ -294,31 +309,41 @@ class Lagrangian:
 
         lastStep: new − evicted                  <= intercept + slope·t·(high − low)
         """
-        low, high, running = self._placement_limits.occupancy(ceiling)
-        free_at_low = np.maximum(ceiling.limit + low - running, 0)
-        free_at_high = np.maximum(ceiling.limit + high - running, 0)
-        spare = self._placement_limits.spare(ceiling)  # limit + high − staying
-        # The right-hand sides at t = 0.
-        self.constant -= _exact_dot(cap, np.maximum(spare, 0))
-        self.constant -= _exact_dot(skew, free_at_low)
-        self.constant -= _exact_dot(minimum, running - low)
-        # How much the right-hand sides, times their multipliers, grow from t = 0 to t = 1.
-        growth = _exact_dot(skew, free_at_high - free_at_low)
+        low, high = self._placement_limits.minimum_ranges[ceiling]
+        spare = self._placement_limits.spare[ceiling]  # limit + high − staying
+        running, last_step = Counter(ceiling.running.values()), rows.get(("lastStep", None), 0)
+        # The domains without running pods and without multipliers of their own all have the same terms.
+        listed = {*running, *(domain for _, domain in rows if domain is not None)}
+        multiplicities = dict.fromkeys(listed, 1) | {UNLISTED: len(ceiling.partition.nodes) - len(listed)}
+        cost_of_t = 0
+        new_profit, raising_profit, eviction_profit = {}, {}, {}  # by domain
+        for domain, multiplicity in multiplicities.items():
+            cap, skew, minimum = (
+                rows.get((kind, domain), 0) + rows.get((kind, None), 0)
+                for kind in ("ceiling", "skew", "minimum")
+            )
+            n_running = running.get(domain, 0)
+            free_at_low = max(ceiling.limit + low - n_running, 0)
+            free_at_high = max(ceiling.limit + high - n_running, 0)
+            max_new = max(spare.get(domain, spare[UNLISTED]), 0)
+            # The right-hand sides at t = 0.
+            self.constant -= multiplicity * (cap * max_new + skew * free_at_low + minimum * (n_running - low))
+            cost_of_t += multiplicity * (minimum * (high - low) - skew * (free_at_high - free_at_low))
+            # The left-hand side of lastStep is the sum of those of the skew rows.
+            new_profit[domain] = -(cap + skew + last_step)
+            eviction_profit[domain] = skew + last_step
+            raising_profit[domain] = minimum
         if last_step:
             intercept, slope = self._last_step_line(ceiling)
             self.constant -= last_step * intercept
-            growth += last_step * slope * (high - low)
-            is_domain = np.arange(len(skew)) < len(skew) - 1  # the last entry is for uncounted nodes
-            # The left-hand side of lastStep is the sum of those of the skew rows.
-            skew = skew + last_step * is_domain
-        # The Lagrangian is linear in t, so its minimum is at t = 0 or t = 1.
-        self.constant += min((high - low) * sum(minimum.tolist()) - growth, 0)
+            cost_of_t -= last_step * slope * (high - low)
+        self.constant += min(cost_of_t, 0)  # the Lagrangian is linear in t, so its minimum is at 0 or 1
         for cls in ceiling.counted_carriers:
-            self._local_profit[cls] -= (cap + skew)[ceiling.domain]
+            self._domain_profits[cls].append((ceiling.partition, new_profit))
         for cls in ceiling.raising_classes or ():
-            self._local_profit[cls] += minimum[ceiling.domain]
-        running_domains = ceiling.domain[self._model.initial_nodes[ceiling.running]]
-        self._eviction_cost[ceiling.running] -= skew[running_domains]
+            self._domain_profits[cls].append((ceiling.partition, raising_profit))
+        for pod, domain in ceiling.running.items():
+            self._eviction_cost[pod] -= eviction_profit[domain]
 
     def _last_step_line(self, ceiling: Ceiling) -> tuple[int, int]:
         """Return the intercept and slope of a line that bounds the new carriers of all domains together.
@@ -328,8 +353,10 @@ class Lagrangian:
         The last step adds only 1, which becomes the slope. The lowest line with that slope that is not below
         any of these points is 5 + rise. Any other slope would give a valid row too.
         """
-        low, high, running = self._placement_limits.occupancy(ceiling)
-        running = running[ceiling.existing_domains]
+        low, high = self._placement_limits.minimum_ranges[ceiling]
+        running = np.zeros(len(ceiling.partition.nodes), dtype=np.int64)  # by domain, in any order
+        occupied = Counter(ceiling.running.values())
+        running[: len(occupied)] = list(occupied.values())
         n_carriers = int(self._model.sizes[list(ceiling.counted_carriers)].sum())
         admitted_by_rise = [
             min(int(np.maximum(ceiling.limit + minimum - running, 0).sum()), n_carriers)
@@ -341,8 +368,3 @@ class Lagrangian:
         slope = n_carriers - before_last_step
         intercept = max(count - slope * rise for rise, count in enumerate(admitted_by_rise))
         return intercept, slope
-
-
-def _exact_dot(first: Ints, second: Ints) -> int:
-    """Return the dot product in Python's integers, which cannot overflow."""
-    return sum(a * b for a, b in zip(first.tolist(), second.tolist(), strict=True))

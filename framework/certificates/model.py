@@ -6,6 +6,7 @@ Array shapes use K for classes, N for nodes, P for pods and D for capacity dimen
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from functools import cache
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -19,6 +20,8 @@ from ..rules.eviction_limits import never_evict_mask
 from ..rules.eviction_units import eviction_units, preemptor_nodes
 from ..rules.groups import group_of
 from ..rules.preemptor_priority import min_preemptor_priority
+from ..rules.queue_preemption import pods_with_queue_class
+from ..rules.spread import hard_constraints, nodes_with_keys
 from ..rules.victim_levels import charged_level
 from .capacities import node_dimensions
 
@@ -52,8 +55,8 @@ class NodeModel:
         Equivalent pending pods. The first pod names the class.
     sizes, demand : int64[K], int64[K, D]
         The number of pods in each class, and the demand of one of them.
-    masks : list of bool[N]
-        The nodes that pass a class's static filters.
+    static_groups : list of (list of int, bool[N])
+        Classes of equal size, and the nodes that pass their static filters and have their spread keys.
     initial_nodes : int64[P]
         The node of each running pod.
     evictable : bool[P]
@@ -76,7 +79,7 @@ class NodeModel:
         self.assumed_limits: Mapping[int, Ints] = {}
         self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         masks = {pod: framework_for(cluster, pod).static_mask(pod) for pod in cluster.pending}
-        self.evictable = _evictable(cluster, masks)
+        self.evictable = _evictable(cluster, masks, self.initial_nodes)
         dimensions = node_dimensions(cluster, self.evictable, version)
         self.free = np.stack([each.free for each in dimensions], axis=1)
         self.amounts = np.stack([each.amount for each in dimensions], axis=1)
@@ -84,7 +87,7 @@ class NodeModel:
         self.class_of = {pod: cls for cls, pods in enumerate(self.classes) for pod in pods}
         self.sizes = np.array([len(pods) for pods in self.classes], dtype=np.int64)
         self.demand = self.amounts[[pods[0] for pods in self.classes]]
-        self.masks = [masks[pods[0]] for pods in self.classes]
+        self.static_groups = self._static_groups(masks)
         self.gains = self._gains()
         self.evictions = self._evictions()
         limits = {f"pdb[{budget.key}]": budget.allowed for budget in budgets(cluster)}
@@ -155,9 +158,21 @@ class NodeModel:
             classes[key].append(pod)
         return list(classes.values())
 
+    def _static_groups(self, masks: dict[int, Bools]) -> list[tuple[list[int], Bools]]:
+        groups: dict[tuple[int, int, int], tuple[list[int], Bools]] = {}
+        for cls, pods in enumerate(self.classes):
+            has_keys = nodes_with_keys(self.cluster, hard_constraints(self.cluster, pods[0]))
+            key = len(pods), id(masks[pods[0]]), id(has_keys)  # both masks are shared
+            if key not in groups:
+                groups[key] = [], masks[pods[0]] & has_keys
+            groups[key][0].append(cls)
+        return list(groups.values())
+
     def _gains(self) -> dict[str, Counter[int]]:
         cluster, weights = self.cluster, weights_of(self.cluster)
-        gains: dict[str, Counter[int]] = {gang.tier: Counter() for gang in weights.gangs}
+        gains: dict[str, Counter[int]] = defaultdict(
+            Counter, {gang.tier: Counter() for gang in weights.gangs}
+        )
         for cls, (pod, *_) in enumerate(self.classes):
             priority = cluster.pods[pod].priority
             for tier, gain in (
@@ -166,8 +181,8 @@ class NodeModel:
                 (tiers.scheduled(priority), 1),
             ):
                 if gain:
-                    gains.setdefault(tier, Counter())[cls] = gain
-        return gains
+                    gains[tier][cls] = gain
+        return dict(gains)
 
     def _evictions(self) -> dict[tuple[EvictionWay, ...], list[int]]:
         """Group the evictable pods by the ways to evict them; a way lists the rows that it counts in.
@@ -201,7 +216,7 @@ class NodeModel:
         return result
 
 
-def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
+def _evictable(cluster: Cluster, masks: dict[int, Bools], initial_nodes: Ints) -> Bools:
     """Return which pods some pending pod could preempt or, if they are terminating, wait for.
 
     `masks` maps each pending pod to the nodes that pass its static filters.
@@ -213,10 +228,15 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools]) -> Bools:
     }
     for (priority, _), mask in preemptors.items():
         np.maximum(max_preemptor_priority, priority, out=max_preemptor_priority, where=mask)
-    on_node = max_preemptor_priority.tolist()
+    running = np.array(cluster.bound, dtype=np.int64)
+    highest = np.zeros(len(cluster.pods), dtype=np.int64)
+    highest[running] = max_preemptor_priority[initial_nodes[running]]
+    # Only these pods can be preempted from other nodes than their own.
+    unit_members = (pod for unit in eviction_units(cluster) for pod in unit.evicted_together)
+    highest_on = cache(lambda nodes: max_preemptor_priority[list(nodes)].max())
+    for pod in {*pods_with_queue_class(cluster), *unit_members}.intersection(cluster.bound):
+        highest[pod] = highest_on(preemptor_nodes(cluster, pod))
     evictable = np.zeros(len(cluster.pods), dtype=np.bool_)
-    for pod in cluster.bound:
-        highest = max(map(on_node.__getitem__, preemptor_nodes(cluster, pod)))
-        evictable[pod] = highest >= min_preemptor_priority(cluster, pod)
+    evictable[running] = highest[running] >= [min_preemptor_priority(cluster, pod) for pod in cluster.bound]
     never_evict = never_evict_mask(cluster)
     return evictable if never_evict is None else evictable & ~never_evict

@@ -17,16 +17,17 @@ Array shapes use K for classes of pending pods, N for nodes, P for pods and D fo
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import cache
+from functools import cached_property, lru_cache
 from itertools import accumulate
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ..rules.groups import groups
-from ..rules.spread import hard_constraints, nodes_with_keys
 from ..workload.composite_rules import joint_domains
+from .affinity import shares_domain
 from .knapsack import ConditionalLimits
+from .partition import UNLISTED, Partition
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -38,17 +39,8 @@ if TYPE_CHECKING:
 
 # The entries of `copies` that are read in the time of one state of a knapsack.
 _ENTRIES_PER_WORK = 64
-
-
-class Occupancy(NamedTuple):
-    """The running pods that count toward a ceiling, and the range of its minimum over all domains."""
-
-    initial_minimum: int
-    """The minimum count over all domains before any pod is placed."""
-    max_minimum: int
-    """An upper bound on the minimum at the time when the last carrier is bound."""
-    running: Ints
-    """The number of counted running pods in each domain."""
+# The number of distinct limits by node that are kept. Those of constraints over zones recur often.
+_MAX_CACHED_LIMITS = 1024
 
 
 class PlacementLimits:
@@ -64,6 +56,12 @@ class PlacementLimits:
         The maximum number of pods of each class on all nodes together.
     is_victim : bool[P]
         Whether each pod is one of `victims`.
+    minimum_ranges : dict
+        For each ceiling, the minimum before any pod is placed, and an upper bound on the minimum at the time
+        when the last carrier is bound.
+    spare : dict
+        By ceiling and then by domain or `UNLISTED`, how many more counted pods are allowed besides those that
+        cannot be evicted. The number is negative if a domain is already above the ceiling.
     """
 
     def __init__(
@@ -85,17 +83,16 @@ class PlacementLimits:
         self.capacity = np.maximum(model.free, 0) + released
         self.copies = self._fitting(np.maximum(model.free + released, 0))
         self.ceilings = ceilings
-        self._minimum_ranges = {ceiling: self._minimum_range(ceiling) for ceiling in ceilings}
-        # By pod: the ceilings that it carries, and those that count it. A class is listed by its first pod.
-        self._carried: dict[int, list[Ceiling]] = defaultdict(list)
-        self._counting: dict[int, list[Ceiling]] = defaultdict(list)
-        for ceiling in ceilings:
-            self._apply_ceiling(ceiling)
+        self.minimum_ranges = {ceiling: self._minimum_range(ceiling) for ceiling in ceilings}
+        self.spare = {ceiling: self._spare(ceiling) for ceiling in ceilings}
+        self._apply_ceilings()
         self._apply_affinity(spend)
         self._apply_groups()
-        self.placeable = np.minimum(self.copies.sum(axis=1), model.sizes)
+        self.placeable = self.copies.max(axis=1, initial=0).astype(np.int64)
+        for cls in np.flatnonzero(self.placeable < model.sizes).tolist():  # no single node holds these
+            self.placeable[cls] = min(self.copies[cls].sum(), model.sizes[cls])
 
-    def rules(self, node: int, pods: Sequence[int]) -> ConditionalLimits:
+    def rules(self, node: int, pods: Ints) -> ConditionalLimits:
         """Return the ceilings that limit combinations of items in a node's knapsack.
 
         `pods` has one pod for each item: a victim, or the first pod of a class. A ceiling that involves only
@@ -103,7 +100,7 @@ class PlacementLimits:
         """
         carriers: dict[Ceiling, list[int]] = defaultdict(list)
         counted: dict[Ceiling, list[int]] = defaultdict(list)
-        for item, pod in enumerate(pods):
+        for item, pod in enumerate(pods.tolist()):
             for ceiling in self._carried.get(pod, ()):
                 carriers[ceiling].append(item)
             for ceiling in self._counting.get(pod, ()):
@@ -111,57 +108,72 @@ class PlacementLimits:
         shared = [
             ceiling
             for ceiling, items in carriers.items()
-            if counted[ceiling] and len({*items, *counted[ceiling]}) > 1 and ceiling.domain[node] >= 0
+            if counted[ceiling]
+            and len({*items, *counted[ceiling]}) > 1
+            and ceiling.partition.domain[node] >= 0
         ]
         counts, carries = np.zeros((2, len(pods), len(shared)), dtype=np.int64)
+        spare = np.zeros(len(shared), dtype=np.int64)
         for rule, ceiling in enumerate(shared):
             counts[counted[ceiling], rule] = 1
             carries[carriers[ceiling], rule] = 1
-        spare = [self.spare(ceiling)[ceiling.domain[node]] for ceiling in shared]
-        return ConditionalLimits(counts, carries, np.array(spare, dtype=np.int64))
+            by_domain = self.spare[ceiling]
+            spare[rule] = by_domain.get(ceiling.partition.domain.item(node), by_domain[UNLISTED])
+        return ConditionalLimits(counts, carries, spare)
 
-    def spare(self, ceiling: Ceiling) -> Ints:
-        """Return how many more counted pods each domain allows, besides those that cannot be evicted.
+    @cached_property
+    def _carried(self) -> dict[int, list[Ceiling]]:
+        """The ceilings that each class carries, by its first pod."""
+        by_pod = defaultdict(list)
+        for ceiling in self.ceilings:
+            for cls in ceiling.carriers:
+                by_pod[self._model.classes[cls][0]].append(ceiling)
+        return by_pod
 
-        The number is negative if a domain is already above the ceiling.
-        """
-        staying = [pod for pod in ceiling.running if not self.is_victim[pod]]
-        _, max_minimum = self._minimum_ranges[ceiling]
-        return ceiling.limit + max_minimum - self._by_domain(ceiling, staying)
+    @cached_property
+    def _counting(self) -> dict[int, list[Ceiling]]:
+        """The ceilings that count each running pod, and each class by its first pod."""
+        by_pod = defaultdict(list)
+        for ceiling in self.ceilings:
+            for pod in (*(self._model.classes[cls][0] for cls in ceiling.counted), *ceiling.running):
+                by_pod[pod].append(ceiling)
+        return by_pod
 
-    def occupancy(self, ceiling: Ceiling) -> Occupancy:
-        """Count a ceiling's running pods. This is not stored, because its domains may be all the nodes."""
-        return Occupancy(*self._minimum_ranges[ceiling], self._by_domain(ceiling, ceiling.running))
-
-    def _by_domain(self, ceiling: Ceiling, running_pods: list[int]) -> Ints:
-        return ceiling.by_domain(self._model.initial_nodes[running_pods])
+    def _spare(self, ceiling: Ceiling) -> dict[int, int]:
+        _, max_minimum = self.minimum_ranges[ceiling]
+        spare = {UNLISTED: ceiling.limit + max_minimum}
+        for pod, domain in ceiling.running.items():
+            if not self.is_victim[pod]:
+                spare[domain] = spare.get(domain, spare[UNLISTED]) - 1
+        return spare
 
     def _fitting(self, free: Ints) -> Ints:
         """Return how many pods of each class fit on each node by capacity and static filters alone."""
-        model = self._model
-        max_size = int(model.sizes.max(initial=1))
-        copies: Ints = np.zeros((len(model.classes), len(free)), dtype=np.min_scalar_type(-max_size - 1))
-        by_dimension = free.T.copy()
-        for cls, (demand, size) in enumerate(zip(model.demand.tolist(), model.sizes.tolist(), strict=True)):
-            constraints = hard_constraints(model.cluster, model.classes[cls][0])
-            fitting = model.masks[cls] & nodes_with_keys(model.cluster, constraints)
-            if size > 1:
-                fitting = fitting * size
-            for available, amount in zip(by_dimension, demand, strict=True):
-                if amount > 0:  # for a single pod, masks are several times faster
-                    fitting = (
-                        np.minimum(fitting, available // amount)
-                        if size > 1
-                        else fitting & (available >= amount)
-                    )
-            if assumed := model.assumed_limits:  # equivalent pods share one array
-                distinct = {id(assumed[pod]): assumed[pod] for pod in model.classes[cls]}
-                fitting = np.minimum(fitting, sum(distinct.values()))
-            copies[cls] = fitting
+        model, sizes = self._model, self._model.sizes.tolist()
+        dtype = np.min_scalar_type(-max(sizes, default=1) - 1)
+        copies: Ints = np.empty((len(sizes), len(free)), dtype=dtype)
+        rows = list(copies)
+        for classes, mask in model.static_groups:
+            copies[classes] = (mask * sizes[classes[0]]).astype(dtype)
+        for available, demand in zip(free.T.copy(), model.demand.T, strict=True):
+            classes_by_amount = defaultdict(list)
+            for cls in np.flatnonzero(demand > 0).tolist():
+                classes_by_amount[demand.item(cls)].append(cls)
+            for amount, classes in classes_by_amount.items():
+                size = max(sizes[cls] for cls in classes)
+                # For a single pod, a comparison is several times faster than a division.
+                fitting = np.minimum(available // amount, size) if size > 1 else available >= amount
+                fitting = fitting.astype(dtype)
+                for cls in classes:
+                    np.minimum(rows[cls], fitting, out=rows[cls])
+        if assumed := model.assumed_limits:
+            for row, pods in zip(rows, model.classes, strict=True):
+                distinct = {id(assumed[pod]): assumed[pod] for pod in pods}  # equivalent pods share one array
+                row[:] = np.minimum(row, sum(distinct.values()))
         return copies
 
     def _minimum_range(self, ceiling: Ceiling) -> tuple[int, int]:
-        """Return a ceiling's `Occupancy.initial_minimum` and `max_minimum`.
+        """Return a ceiling's entry of `minimum_ranges`.
 
         Victims count toward the minimum, because they may be evicted after the last binding. The minimum
         rises most if new pods fill the domains with the lowest counts first.
@@ -170,40 +182,53 @@ class PlacementLimits:
         # is always 0: for anti-affinity, and for topology spread with fewer domains than minDomains.
         if ceiling.raising_classes is None:
             return 0, 0
-        sizes, exists = self._model.sizes[ceiling.raising_classes].tolist(), ceiling.existing_domains
+        sizes = [len(self._model.classes[cls]) for cls in ceiling.raising_classes]
         # A carrier is filtered before it is bound, so it does not count itself.
         max_earlier_pods = sum(sizes) - ceiling.counts_every_carrier  # placed before the last carrier
-        if max_earlier_pods < np.count_nonzero(exists) - len(ceiling.running):
+        if max_earlier_pods < len(ceiling.partition.nodes) - len(ceiling.running):
             return 0, 0  # some domain stays empty
-        running = self._by_domain(ceiling, ceiling.running)[exists]
+        running = dict.fromkeys(ceiling.partition.nodes, 0)
+        for domain in ceiling.running.values():
+            running[domain] += 1
         # For each k, the minimum is at most the mean count of the k lowest domains if they got all these
         # pods. With counts 0, 1 and 9 and 3 pods, the means are 3, 2 and 4, so the minimum is at most 2.
-        totals = list(accumulate(sorted(running.tolist())))
+        totals = list(accumulate(sorted(running.values())))
         lowest_mean = min((total + max_earlier_pods) // k for k, total in enumerate(totals, 1))
-        max_counts = running  # each domain's count if it got every such pod that it can hold
+        max_counts = np.array([*running.values()])  # if each domain got every such pod that it can hold
+        reachable = totals[0]
         for cls, size in zip(ceiling.raising_classes, sizes, strict=True):
-            if max_counts.min() >= lowest_mean:
+            if reachable >= lowest_mean:
                 break
-            has_feasible_node = ceiling.by_domain((self.copies[cls] > 0).nonzero()[0])[exists] > 0
-            max_counts = max_counts + size * has_feasible_node
-        return totals[0], min(lowest_mean, int(max_counts.min()))
+            max_counts += size * (ceiling.partition.maxima(self.copies[cls]) > 0)
+            reachable = max_counts.item(max_counts.argmin())
+        return totals[0], min(lowest_mean, reachable)
 
-    def _apply_ceiling(self, ceiling: Ceiling) -> None:
-        """Limit the `copies` of the ceiling's carriers, and record the pods that it involves."""
-        classes, counted = self._model.classes, set(ceiling.counted)
-        spare, most = self.spare(ceiling), np.iinfo(self.copies.dtype).max
-        spare[-1] = most  # the ceiling does not limit the nodes that are in no domain
-        min_spare = spare.item(spare.argmin())
-        on_nodes = cache(lambda: spare.clip(0, most).astype(self.copies.dtype).take(ceiling.domain))
-        for cls in ceiling.carriers:
-            if cls in counted and min_spare < len(classes[cls]):  # each pod uses up one of the spare places
-                np.minimum(self.copies[cls], on_nodes(), out=self.copies[cls])
-            elif min_spare < 0:  # any number fits, unless the domain is above the ceiling already
-                self.copies[cls, spare[ceiling.domain] < 0] = 0
-            self._carried[classes[cls][0]].append(ceiling)
-        counted_victims = [pod for pod in ceiling.running if self.is_victim[pod]]
-        for pod in (*(classes[cls][0] for cls in counted), *counted_victims):
-            self._counting[pod].append(ceiling)
+    def _apply_ceilings(self) -> None:
+        """Limit the `copies` of the ceilings' carriers."""
+        unlimited = int(np.iinfo(self.copies.dtype).max)
+
+        @lru_cache(_MAX_CACHED_LIMITS)
+        def max_carriers(
+            partition: Partition, spare: frozenset[tuple[int, int]], *, is_counted: bool
+        ) -> Ints:
+            if is_counted:  # each pod uses up one of the spare places
+                limits = {domain: min(max(places, 0), unlimited) for domain, places in spare}
+            else:  # any number fits, unless the domain is above the ceiling already
+                limits = {domain: 0 if places < 0 else unlimited for domain, places in spare}
+            return partition.on_nodes(limits, outside=unlimited, dtype=self.copies.dtype)
+
+        for ceiling, by_domain in self.spare.items():
+            counted, spare, min_spare = (
+                set(ceiling.counted),
+                frozenset(by_domain.items()),
+                min(by_domain.values()),
+            )
+            for cls in ceiling.carriers:
+                if min_spare < (len(self._model.classes[cls]) if cls in counted else 0):
+                    row = self.copies[cls]
+                    np.minimum(
+                        row, max_carriers(ceiling.partition, spare, is_counted=cls in counted), out=row
+                    )
 
     def _apply_affinity(self, spend: Callable[[int], None]) -> None:
         """Exclude the nodes on which a class's required affinity cannot be satisfied.
@@ -212,10 +237,12 @@ class PlacementLimits:
         of affinities can take one pass for each link, so `spend` receives the work and may stop it.
         """
         total = None
-        while self.affinities and total != (total := self.copies.sum()):  # a match may lose nodes too
+        while self.affinities and total != (
+            total := np.count_nonzero(self.copies)
+        ):  # a match may lose nodes too
             for _, carriers, matching, domain, is_satisfied in self.affinities:
                 spend(1 + (len(carriers) + len(matching)) * len(domain) // _ENTRIES_PER_WORK)
-                may_receive_match = np.isin(domain, domain[self.copies[matching].any(axis=0)])
+                may_receive_match = shares_domain(domain, np.flatnonzero(self.copies[matching].any(axis=0)))
                 self.copies[carriers] *= (domain >= 0) & (is_satisfied | may_receive_match)
 
     def _apply_groups(self) -> None:

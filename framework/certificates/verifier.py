@@ -14,13 +14,14 @@ from __future__ import annotations
 import math
 import re
 from copy import copy
-from fractions import Fraction
+from decimal import Decimal
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...models.certificate import NODE_RELAXATION
 from ...models.checkpoints import checkpoint
+from ...models.memory import collection_paused
 from ..planning.measures.weights import weights_of
 from ..rules.groups import groups
 from .affinity import affinities_of, bundled_affinities
@@ -54,6 +55,7 @@ _KNAPSACK_WORK: Final = 2_000
 class NodeVerifier:
     """Verifies the certificates of one round."""
 
+    @collection_paused()
     def __init__(self, cluster: Cluster, version: int = NODE_RELAXATION) -> None:
         self.model = NodeModel(cluster, version)
         self.ceilings = ceilings_of(self.model)  # the limits of anti-affinity and topology spread
@@ -123,6 +125,7 @@ class NodeVerifier:
                 raise InsufficientMultipliers(message, excess / scale)
             raise InvalidCertificate(message)
 
+    @collection_paused()
     def _knapsacks(
         self,
         tier: Tier,
@@ -199,9 +202,10 @@ def _as_integers(multipliers: Mapping[str, str]) -> tuple[int, dict[str, int]]:
     for name, text in multipliers.items():
         if not _DECIMAL.fullmatch(text):
             raise InvalidCertificate(f"the multiplier of {name} is not a decimal number")
-    fractions = {name: Fraction(text) for name, text in multipliers.items()}
-    scale = math.lcm(*(value.denominator for value in fractions.values()))
-    integers = {name: int(value * scale) for name, value in fractions.items()}
+    fractions = {text: Decimal(text).as_integer_ratio() for text in set(multipliers.values())}
+    scale = math.lcm(*(denominator for _, denominator in fractions.values()))
+    scaled = {text: numerator * scale // denominator for text, (numerator, denominator) in fractions.items()}
+    integers = {name: scaled[text] for name, text in multipliers.items()}
     if scale + sum(map(abs, integers.values())) >= _MAX_TOTAL:
         raise InvalidCertificate("its multipliers are too large")
     return scale, integers

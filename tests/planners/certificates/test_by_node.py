@@ -30,9 +30,12 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.certificates import verifier as node_verifier
 from kubestow.framework.certificates.quotas import quota_row_name
 from kubestow.framework.certificates.verifier import NodeVerifier
+from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.planning.measures.weights import weights_of
-from kubestow.framework.rules.eviction_units import eviction_units
+from kubestow.framework.rules.eviction_limits import never_evict_mask
+from kubestow.framework.rules.eviction_units import eviction_units, preemptor_nodes
 from kubestow.framework.rules.groups import group_of
+from kubestow.framework.rules.preemptor_priority import min_preemptor_priority
 from kubestow.framework.rules.supported import require_supported
 from kubestow.models.certificate import NODE_RELAXATION, Case, Certificate
 from kubestow.models.plan import Tier
@@ -108,7 +111,7 @@ def group_row_names(cluster, first_of_each_class):
 
 def ceiling_row_names(cluster, ceiling):
     """Return the rows of a *ceiling*: a spread or anti-affinity constraint's limit on the pods per domain."""
-    domain_numbers = sorted(set(ceiling.domain.tolist()) - {-1})  # -1 marks a node that is not counted
+    domain_numbers = list(ceiling.partition.nodes)
     if not ceiling.name or not domain_numbers:  # certificates cannot refer to a ceiling without a name
         return []
     values = cluster.domains(ceiling.key).values
@@ -283,3 +286,33 @@ def test_verification_can_stop_while_a_chain_of_affinities_propagates():
     assert checker.placement_limits is None
     checker.verify(tier, certificate, [])
     assert not checker.placement_limits.copies.any()
+
+
+@pytest.mark.parametrize("family", [tiny_quotas, tiny_wholes])
+def test_evictable_pods_are_those_with_a_preemptor_on_any_of_their_preemptor_nodes(family):
+    for cluster in (build_cluster(family(seed)) for seed in range(20)):
+        expected = [
+            victim
+            for victim in sorted(cluster.bound)
+            if any(
+                cluster.pods[i].preempts
+                and cluster.pods[i].priority >= min_preemptor_priority(cluster, victim)
+                and framework_for(cluster, i).static_mask(i)[list(preemptor_nodes(cluster, victim))].any()
+                for i in cluster.pending
+            )
+        ]
+        if (protected := never_evict_mask(cluster)) is not None:
+            expected = [victim for victim in expected if not protected[victim]]
+        assert NodeVerifier(cluster).model.evictable.nonzero()[0].tolist() == expected
+
+
+@pytest.mark.parametrize("kind", ["ceiling", "skew"])
+def test_row_without_a_domain_counts_every_empty_domain(kind):
+    """Each of three zones takes one pod, although it has two nodes."""
+    nodes = [ks.node(f"{zone}{k}", zone=zone) for zone in "abc" for k in range(2)]
+    pods = ks.pod("web").label(app="web").anti("zone").times(5)
+    verifier = NodeVerifier(build_cluster(ks.cluster(nodes, pods).snapshot))
+    multipliers = {"pod[default/web-0]": "1", f"{kind}[default/web-0,antiAffinity=0]": "1"}
+    for bound in (2, 3):
+        tier = Tier(name="scheduled[priority=0]", sense="max", value=bound, bound=bound, proven=True)
+        assert proves(verifier, tier, multipliers, ()) == (bound == 3)

@@ -64,3 +64,10 @@ def test_bound_stays_valid_with_rounded_profits_and_dropped_states(seed, monkeyp
     monkeypatch.setattr(knapsack_module, "_WIDTHS", (kept_states,))
     knapsack, optimum = random_knapsack(seed, max_profit=2**55)
     assert final_bound(knapsack, optimum) >= optimum
+
+
+def test_items_are_ordered_exactly_if_their_efficiencies_are_equal_as_floats():
+    size = 2**30 - 2
+    items = Items(np.array([size - 1, size, 1]), np.array([[size], [size + 1], [0]]), np.ones(3, np.int64))
+    knapsack = Knapsack(items, np.array([2**30]), pytest.fail)
+    assert knapsack._order.tolist() == [2, 1, 0]  # noqa: SLF001
