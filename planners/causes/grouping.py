@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from ...framework.cycle.equivalent_pods import equivalence_key
 from ...models.pending import CauseKind, PendingCause
 from .root_cause import RootCause, root_cause
 from .unavailable_nodes import first_names
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Hashable, Iterable, Mapping
 
     from ...framework.definitions.arrays import Bools
     from ...framework.state.state import State
@@ -19,14 +20,18 @@ if TYPE_CHECKING:
 def root_causes(state: State, pods: Iterable[int], among: Bools | None = None) -> dict[int, RootCause]:
     """Return the `root_cause` of each pod, computed once for equivalent pods."""
     cluster = state.cluster
-    by_class: dict[int, RootCause] = {}
+    shared: dict[Hashable, RootCause] = {}
     causes = {}
     for i in pods:
         info = cluster.pods[i]
-        cause = by_class.get(info.cls)
+        status = i in state.nominated, bool(info.pod.spec.scheduling_gates)
+        class_key, key = (info.cls, status), (equivalence_key(cluster, state, i), status)
+        cause = shared.get(key) or shared.get(class_key)
         # Gates and the names of objects may differ within a class.
-        if cause is None or cause.kind == "held" or cause.name or info.pod.spec.scheduling_gates:
-            cause = by_class[info.cls] = root_cause(cluster, state, i, among)
+        if cause is None or cause.kind == "held" or cause.name:
+            cause = root_cause(cluster, state, i, among)
+            # A rejection may be about the pod's own ResourceClaims.
+            shared[class_key if cause.kind == "rejected" else key] = cause
         causes[i] = cause
     return causes
 

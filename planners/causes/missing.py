@@ -14,7 +14,7 @@ from ...models.kubernetes.node import HOSTNAME
 from .unavailable_nodes import first_names
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Sequence
+    from collections.abc import Container, Mapping, Sequence
 
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
@@ -54,14 +54,19 @@ def missing_label_remedy(cluster: Cluster, i: int) -> str:
     return "; ".join(remedies)
 
 
-def missing_topology_label(cluster: Cluster, i: int, filters: Container[str], nodes: Bools) -> str:
-    """Describe a required topology key that all of `nodes` lack; empty if there is none."""
+def partial_topology_keys(cluster: Cluster, i: int, filters: Container[str]) -> dict[str, str]:
+    """Return the topology keys that pod i requires and some node lacks, each with the name of its rule."""
     rules: dict[str, str] = {}
     if names.POD_TOPOLOGY_SPREAD in filters:
         rules |= {item.topology_key: "topology spread" for item in hard_constraints(cluster, i)}
     if names.INTER_POD_AFFINITY in filters:
         rules |= {term.topology_key: "pod affinity" for term in cluster.pods[i].terms.required_affinity}
-    for key, rule in rules.items():
+    return {key: rule for key, rule in rules.items() if not cluster.domains(key).covers_all_nodes}
+
+
+def missing_topology_label(cluster: Cluster, keys: Mapping[str, str], nodes: Bools) -> str:
+    """Describe one of the `partial_topology_keys` that all of `nodes` lack; empty if there is none."""
+    for key, rule in keys.items():
         labelled = cluster.domains(key).present
         if not (labelled & nodes).any():
             scope = "no node that they otherwise fit" if labelled.any() else "no node"

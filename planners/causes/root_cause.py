@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
+from ...framework.cycle.node_rules import node_rules_key
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached, recently_used
 from ...framework.index.shortfalls import format_condition, format_taint
-from ...framework.plugins import FACTORIES, StaticFilter
 from ...framework.rules.composites import gang_of
 from ...framework.rules.groups import group_of
 from ...framework.runs.quota_causes import quota_causes
@@ -33,18 +33,18 @@ from .missing import (
     missing_claim_template,
     missing_label_remedy,
     missing_topology_label,
+    partial_topology_keys,
     unmatched_device_request,
 )
+from .pod_filters import PERMANENT_FILTERS, TAINT_FILTERS, VOLUME_FILTERS, PodFilters
 from .unavailable_nodes import (
-    TAINT_FILTERS,
     bootstrap_remedy,
     describe_issues,
     describe_issues_of_mask,
     first_names,
-    fitting_but_for_issues,
     likeliest_host,
     node_issues,
-    passing_among,
+    rejecting_only_for_issues,
     reserving_taint,
     unreserved_with_issues,
 )
@@ -58,7 +58,7 @@ from .unbound_claims import (
 from .volume_locations import is_in_location, location_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Hashable, Iterator, Sequence
 
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
@@ -87,16 +87,6 @@ class RootCause(NamedTuple):
         """Return it as a JSON value."""
         return {"kind": self.kind, "text": self.text} | ({"remedy": self.remedy} if self.remedy else {})
 
-
-_VOLUME_FILTERS: Final = (names.VOLUME_ZONE, names.VOLUME_BINDING)
-_OTHER_STATIC_FILTERS: Final = tuple(
-    name
-    for name, factory in FACTORIES.items()
-    if issubclass(factory, StaticFilter) and name in names.BUILT_IN - {*_VOLUME_FILTERS, *TAINT_FILTERS}
-)
-# Filters whose verdict does not depend on other pods, in the order in which they are applied.
-_PERMANENT: Final = (*_VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILTERS)
-_ORDER: Final = (*_PERMANENT, names.NODE_RESOURCES_FIT)
 
 # How a cause names each filter that depends on other pods; `{}` is the subject of its first shortfall.
 _CONSTRAINTS: Final = {
@@ -141,8 +131,8 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     rejection = cycle.rejected or framework.binding_error(state, i)
     if rejection is not None and rejection.plugin != names.QUEUE_QUOTA:
         return _rejected(cluster, i, rejection.message)
-    active = {plugin.name for plugin, _ in cycle.active_filters}
-    if names.DYNAMIC_RESOURCES in active and (request := unmatched_device_request(cluster, i)):
+    filters = PodFilters(state, i, cycle)
+    if names.DYNAMIC_RESOURCES in filters.order.names and (request := unmatched_device_request(cluster, i)):
         return RootCause(
             "rejected", request, remedy="correct the request, or check the driver's ResourceSlices"
         )
@@ -150,48 +140,69 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
         return RootCause("quota", f"over quota: {exceeded[0].what}")
     if rejection is not None:
         return RootCause("quota", rejection.message)
-    allowed = np.ones(cluster.n_nodes, dtype=np.bool_) if among is None else among
-    if among is not None and not among.any():
-        return RootCause("nodes", "no other node is left")
-    nodes = allowed if cycle.excluded_nodes is None else allowed & ~cycle.excluded_nodes
-    if not np.count_nonzero(nodes):  # PreFilter limited the pod to nodes with certain names
-        if cycle.excluded_nodes is not None and cycle.excluded_nodes.all():
-            return RootCause("nodes", "the node that they name does not exist")
-        return _confined(cluster, i, "") or RootCause("pinned", "they can run only on their own node")
-    # Apply the filters one after another. The cause is the filter that removes the last node.
-    suitable = nodes  # the nodes that are left before cordons and taints count
-    full: tuple[ResourceRequests, Bools] | None = None  # the requests, and the nodes that lack them
-    for plugin, data in sorted(cycle.active_filters, key=lambda entry: _rank(entry[0])):
-        if plugin.name not in _PERMANENT and (label := missing_topology_label(cluster, i, active, nodes)):
-            return RootCause("nodes", label)
-        if np.count_nonzero(passing := passing_among(plugin, data, state, i, nodes)):
-            if plugin.name == names.NODE_RESOURCES_FIT:
-                full = data, nodes & ~passing
-            nodes = passing
-            if plugin.name in _PERMANENT and plugin.name not in TAINT_FILTERS:
-                suitable = nodes
-        elif plugin.name in TAINT_FILTERS:
-            cause = _tainted(cluster, i, suitable)
-            if among is not None and role_of(cluster.nodes[likeliest_host(cluster, among)]):
-                return cause._replace(text=f"no other worker is left, and {cause.text}")
-            return cause
-        elif plugin.name not in _PERMANENT:
-            cause = _cause_of(plugin, data, state, i, nodes)
-            if full and cause.text.startswith(_POD_AFFINITY):
-                requests, full_nodes = full
-                if (allowed := passing_among(plugin, data, state, i, full_nodes)).any():
-                    shortage = _shortage(requests, state, i, allowed).text
-                    cause = cause._replace(text=f"{cause.text}; where it holds, {shortage}")
-            return _with_unavailable_nodes(cause, state, i, suitable)
-        elif among is not None and passing_among(plugin, data, state, i, ~among).any():
-            return _confined(cluster, i, plugin.name) or _cause_of(plugin, data, state, i, nodes)
-        else:
-            return _cause_of(plugin, data, state, i, nodes)
+    suitable = filters.suitable if among is None else filters.suitable & among
+    nodes = suitable & filters.tolerated
+    if not np.count_nonzero(nodes):
+        return _permanent_cause(filters, cycle.excluded_nodes, among)
+    if cause := _transient_cause(filters, nodes, suitable):
+        return cause
     if state.nominated and not len(framework.filter_all(state, i, nominated=True).feasible):
         return RootCause("terminating", "the nodes that fit are reserved for nominated pods")
     if gang_of(cluster, i) is not None or group_of(cluster, i) is not None:
         return RootCause("gang", "each fits alone, but their pod group does not fit as a whole")
     return RootCause("order", "each fits on free capacity that this plan leaves unused")
+
+
+def _permanent_cause(filters: PodFilters, excluded: Bools | None, among: Bools | None) -> RootCause:
+    """Return the cause if no node passes all permanent filters; PreFilter has `excluded` some by name."""
+    state, cluster, i = filters.state, filters.state.cluster, filters.pod
+    nodes = np.ones(cluster.n_nodes, dtype=np.bool_) if among is None else among
+    if not nodes.any():
+        return RootCause("nodes", "no other node is left")
+    if excluded is not None and not (nodes := nodes & ~excluded).any():
+        if excluded.all():
+            return RootCause("nodes", "the node that they name does not exist")
+        return _confined(cluster, i, "") or RootCause("pinned", "they can run only on their own node")
+    for plugin in filters.order.permanent:
+        if plugin.name in TAINT_FILTERS:  # these come last
+            break
+        if not np.count_nonzero(passing := filters.passing(plugin, nodes)):
+            is_confined = among is not None and filters.passing(plugin, ~among).any()
+            confinement = _confined(cluster, i, plugin.name) if is_confined else None
+            return confinement or _cause_of(plugin, filters.data[plugin], state, i, nodes)
+        nodes = passing
+    cause = _tainted(cluster, i, nodes)
+    if among is not None and role_of(cluster.nodes[likeliest_host(cluster, among)]):
+        return cause._replace(text=f"no other worker is left, and {cause.text}")
+    return cause
+
+
+def _transient_cause(filters: PodFilters, nodes: Bools, suitable: Bools) -> RootCause | None:
+    """Describe the filter that removes the last of `nodes`, which pass the permanent ones; None if none does.
+
+    `suitable` has the nodes that are left before cordons and taints count.
+    """
+    state, cluster, i = filters.state, filters.state.cluster, filters.pod
+    topology_keys = partial_topology_keys(cluster, i, filters.order.names)
+    resources: tuple[FilterPlugin, Bools] | None = None  # NodeResourcesFit, and the nodes before it
+    for plugin in filters.order.transient:
+        if label := missing_topology_label(cluster, topology_keys, nodes):
+            return RootCause("nodes", label)
+        if not np.count_nonzero(passing := filters.passing(plugin, nodes)):
+            break
+        if plugin.name == names.NODE_RESOURCES_FIT:
+            resources = plugin, nodes
+        nodes = passing
+    else:
+        return None
+    cause = _cause_of(plugin, filters.data[plugin], state, i, nodes)
+    if resources and cause.text.startswith(_POD_AFFINITY):
+        fit, eligible = resources
+        full_nodes = eligible & ~filters.passing(fit, eligible)
+        if (allowed := filters.passing(plugin, full_nodes)).any():
+            shortage = _shortage(filters.data[fit], state, i, allowed).text
+            cause = cause._replace(text=f"{cause.text}; where it holds, {shortage}")
+    return _with_unavailable_nodes(cause, filters, suitable)
 
 
 def _tainted(cluster: Cluster, i: int, nodes: Bools) -> RootCause:
@@ -221,13 +232,15 @@ def _tainted(cluster: Cluster, i: int, nodes: Bools) -> RootCause:
     return RootCause("nodes", f"taints{example} exclude all {eligible}{also}", remedy=remedy)
 
 
-def _with_unavailable_nodes(cause: RootCause, state: State, i: int, nodes: Bools) -> RootCause:
+def _with_unavailable_nodes(cause: RootCause, filters: PodFilters, nodes: Bools) -> RootCause:
     """Add to a cause those of `nodes` that would take the pod but for their issues."""
-    unavailable = fitting_but_for_issues(state.cluster, state, i, nodes)
+    unavailable = rejecting_only_for_issues(filters, nodes)
     if not np.count_nonzero(unavailable):
         return cause
-    text, remedy = describe_issues_of_mask(state.cluster, unavailable)
-    return cause._replace(text=f"{cause.text}; they would fit, but {text}", remedy=remedy or cause.remedy)
+    text, remedy = describe_issues_of_mask(filters.state.cluster, unavailable)
+    return RootCause(
+        cause.kind, f"{cause.text}; they would fit, but {text}", cause.name, remedy or cause.remedy
+    )
 
 
 def _confined(cluster: Cluster, i: int, plugin: str) -> RootCause | None:
@@ -245,12 +258,6 @@ def _confined(cluster: Cluster, i: int, plugin: str) -> RootCause | None:
         return None
     scope = "no other node that reaches their volumes" if _locations(cluster, i) else "no other node"
     return RootCause("nodes", f"{scope} matches {_selector(cluster, i) or 'their node affinity'}")
-
-
-def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
-    """Return the sort key of a filter: cheap ones before expensive ones, and then by `_ORDER`."""
-    is_expensive = plugin.skips_rejected_nodes  # it runs only on the nodes that the others let pass
-    return is_expensive, _ORDER.index(plugin.name) if plugin.name in _ORDER else len(_ORDER)
 
 
 def _held(cluster: Cluster, i: int) -> RootCause | None:
@@ -301,11 +308,13 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
     if plugin.name == names.NODE_RESOURCES_FIT:
         return _shortage(data, state, i, nodes)
     if plugin.name == names.DYNAMIC_RESOURCES:
-        return RootCause("capacity", f"no free devices for their claims on {_eligible(cluster, i)}")
+        return RootCause(
+            "capacity", f"no free devices for their claims on {_node_scope(cluster, i).eligible}"
+        )
     node_state = plugin.fork(data, state, i, int(nodes.argmax()))
     verdict = plugin.check(node_state)
     shortfalls = plugin.shortfalls(node_state, verdict, state, i) if verdict else ()
-    if plugin.name not in _PERMANENT:
+    if plugin.name not in PERMANENT_FILTERS:
         rule = _rule(plugin.name, shortfalls)
         remedy = (
             _port_remedy(cluster, i, shortfalls[0]) if plugin.name == names.NODE_PORTS and shortfalls else ""
@@ -313,7 +322,7 @@ def _cause_of(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bool
         return RootCause(
             "constraint", f"{rule} excludes every eligible node with free capacity", remedy=remedy
         )
-    is_volume_filter = plugin.name in _VOLUME_FILTERS
+    is_volume_filter = plugin.name in VOLUME_FILTERS
     if is_volume_filter and (locations := _empty_locations(cluster, i)):
         remedy = "add a node there, or recreate the PersistentVolumeClaim, which loses its data"
         if _is_node(locations[0]):
@@ -430,7 +439,8 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
     A request above the allocatable amount of every such node is reported first. Otherwise the cause is a lack
     of free capacity.
     """
-    cluster, eligible = state.cluster, _eligible(state.cluster, i)
+    cluster = state.cluster
+    eligible, is_named, is_pinned = _node_scope(cluster, i)
     # Requests that devices serve are not checked against the node's allocatable amounts.
     checked = [
         (r, demand)
@@ -451,29 +461,46 @@ def _shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) ->
         if split := next((name for name in oversized if is_split(cluster.pods[i].pod, name)), ""):
             remedy = f"request {split} in fewer containers, which do not share it, or add a node with more"
             return RootCause("size", f"{text}, {_SUMMED}", _SUMMED, remedy)
-        return _on_named_nodes(RootCause("size", text), cluster, i, nodes)
+        shortage = RootCause("size", text)
+        return _on_named_nodes(shortage, cluster, i, nodes) if is_named else shortage
     short = {cluster.resources[r]: largest.free[r] < demand for r, demand in checked}
     short["pod slots"] = largest.free_slots < 1
-    pinned = _names_its_node(cluster, i) or any(map(_is_node, _locations(cluster, i)))
-    kind: CauseKind = "pinned" if pinned else "capacity"
+    kind: CauseKind = "pinned" if is_pinned else "capacity"
     if everywhere := [name for name, lacks in short.items() if lacks]:
         # Any one of these resources explains the failure. Name the last: pod slots and extended resources
         # come after cpu, and are more informative.
         text = f"not enough free {everywhere[-1]} on {eligible}"
     else:
         text = f"none of the {eligible} has all their requests free at once"
-    return _on_named_nodes(RootCause(kind, text), cluster, i, nodes)
+    shortage = RootCause(kind, text)
+    return _on_named_nodes(shortage, cluster, i, nodes) if is_named else shortage
 
 
 def _on_named_nodes(shortage: RootCause, cluster: Cluster, i: int, nodes: Bools) -> RootCause:
-    """Add `nodes` and a remedy to a shortage, if the pod selects them by name, so that no new node helps."""
-    if not _names_its_node(cluster, i):
-        return shortage
+    """Add `nodes` and a remedy to the shortage of a pod that selects them by name, so no new node helps."""
     node_names = first_names(cluster.node_names[n] for n in np.flatnonzero(nodes))
     requests = "their requests" if shortage.kind == "size" else "the requests of the pods there"
     other_way = "keep the DaemonSet off it" if is_daemon(cluster.pods[i].pod) else "select another node"
     remedy = f"lower {requests}, enlarge the node, or {other_way}"
     return RootCause(shortage.kind, f"{shortage.text}: {node_names}", node_names, remedy)
+
+
+class _NodeScope(NamedTuple):
+    """A pod's `_eligible` and `_names_its_node`, and whether a name or a local volume ties it to its node."""
+
+    eligible: str
+    is_named: bool
+    is_pinned: bool
+
+
+def _scope_key(cluster: Cluster, i: int) -> Hashable:
+    return ("pod", i) if uses_of(cluster).of(i).claims else node_rules_key(cluster, i)
+
+
+@cached(Dependency.STRUCTURE, key=_scope_key)
+def _node_scope(cluster: Cluster, i: int) -> _NodeScope:
+    is_named = _names_its_node(cluster, i)
+    return _NodeScope(_eligible(cluster, i), is_named, is_named or any(map(_is_node, _locations(cluster, i))))
 
 
 def _eligible(cluster: Cluster, i: int) -> str:

@@ -11,12 +11,10 @@ from ...models.pending import PendingCause, PendingSummary, StartingPods
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.lateness import clearly_exceeds, sufficient_limit
 from ...solver.plans.document import nominate_waiting, unscheduled_pods
-from .grouping import grouped
-from .root_cause import RootCause, root_cause
+from .grouping import grouped, root_causes
+from .root_cause import RootCause
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable
-
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
     from ...models.progress import ProgressListener
@@ -43,15 +41,9 @@ def pending_causes(solved: SolvedRound, better: Plan | None = None) -> tuple[Pen
     cluster, state = solved.cluster, solved.end.copy()
     nominate_waiting(solved.outcome, state)
     gained = set() if better is None else _gained(cluster, solved.plan, better)
-    cause_by_signature: dict[Hashable, RootCause] = {}
-    causes: dict[str, RootCause] = {}
-    for i, signature in unscheduled_pods(cluster, solved.outcome):
-        key = cluster.pods[i].key
-        cause = _ORDER_CAUSE if key in gained else cause_by_signature.get(signature)
-        if cause is None or cause.kind == "held" or cause.name:  # these may differ within a class
-            cause = cause_by_signature[signature] = root_cause(cluster, state, i)
-        causes[key] = cause
-    return grouped(causes)
+    keys = {i: cluster.pods[i].key for i, _ in unscheduled_pods(cluster, solved.outcome)}
+    causes = root_causes(state, (i for i, key in keys.items() if key not in gained))
+    return grouped({key: causes.get(i, _ORDER_CAUSE) for i, key in keys.items()})
 
 
 def with_causes(solved: SolvedRound) -> Plan:

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.definitions import names
 from ...framework.definitions.arrays import representatives
 from ...framework.index.caches import Dependency, cached
 from ...framework.index.shortfalls import format_taint
@@ -25,18 +24,16 @@ from ...models.lifecycle.node_states import (
 )
 from ...models.lifecycle.owners import owner_key
 from ...models.node_matching import first_untolerated
+from .pod_filters import PodFilters
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
-    from ...framework.plugins import FilterPlugin
     from ...framework.state.state import State
     from ...models.kubernetes.node import Taint
 
-TAINT_FILTERS: Final = (names.NODE_UNSCHEDULABLE, names.TAINT_TOLERATION)
-"""The filters through which an issue keeps pods off a node."""
 _MAX_NAMES: Final = 3
 
 
@@ -74,23 +71,20 @@ def fitting_but_for_issues(cluster: Cluster, state: State, i: int, among: Bools)
     cycle = framework_for(cluster, i).pre_filter(state, i)
     if cycle.rejected is not None:
         return np.zeros_like(candidates)
-    if cycle.excluded_nodes is not None:
-        candidates &= ~cycle.excluded_nodes
-    tolerated = candidates
-    for plugin, data in cycle.active_filters:
-        if plugin.name in TAINT_FILTERS:
-            tolerated = passing_among(plugin, data, state, i, tolerated)
-        elif not np.count_nonzero(candidates := passing_among(plugin, data, state, i, candidates)):
-            return candidates
-    return candidates & ~tolerated
+    filters = PodFilters(state, i, cycle)
+    return rejecting_only_for_issues(filters, candidates & filters.suitable)
 
 
-def passing_among(plugin: FilterPlugin, data: Any, state: State, i: int, nodes: Bools) -> Bools:
-    """Return those of some nodes on which pod i passes a filter."""
-    if plugin.skips_rejected_nodes:
-        passes: Bools = plugin.filter_passed(data, state, i, nodes) == 0
-        return nodes & passes
-    return nodes & plugin.passing(data, state, i)
+def rejecting_only_for_issues(filters: PodFilters, suitable: Bools) -> Bools:
+    """Return `fitting_but_for_issues` among some of a pod's `PodFilters.suitable` nodes."""
+    candidates = suitable & ~filters.tolerated
+    if np.count_nonzero(candidates):
+        candidates &= _unreserved(filters.state.cluster, filters.pod)
+    for plugin in filters.order.transient:
+        if not np.count_nonzero(candidates):
+            break
+        candidates = filters.passing(plugin, candidates)
+    return candidates
 
 
 def likeliest_host(cluster: Cluster, nodes: Bools) -> int:
