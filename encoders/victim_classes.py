@@ -16,7 +16,7 @@ from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.preferences import occupancy_test
 from ..framework.rules.budgets import charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
-from ..framework.rules.eviction_units import eviction_units, preemptor_nodes, unit_group
+from ..framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
 from ..framework.state.nominations import pod_priorities
@@ -69,8 +69,7 @@ def preemptible_classes(
     def charged_pdbs(i: int) -> tuple[int, ...]:
         return () if cluster.pods[i].terminating else tuple(charged_budgets(cluster, i))
 
-    def unit_of(i: int) -> int | None:
-        return None if (unit := unit_group(cluster, i)) is None else unit.index
+    unit_of = {i: unit.index for unit in eviction_units(cluster) for i in unit.evicted_together}.get
 
     def traits(i: int) -> Hashable:
         return (
@@ -114,7 +113,7 @@ def _preemptor_reach(cluster: Cluster, preemptors: Iterable[tuple[int, Bools]]) 
     queue_limited = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for i, mask in preemptors:
         info = cluster.pods[i]
-        queueing = info.pod.spec.queueing or UNQUEUED
+        queueing = (info.has_rare_fields and info.pod.spec.queueing) or UNQUEUED
         if queueing.preempts and mask.any():
             queue_classes.update(queueing.preempts)
         if info.preempts:
@@ -168,7 +167,8 @@ def _victim_classes(
     listener: ProgressListener,
 ) -> tuple[VictimClass, ...]:
     """Build a class from each list of equivalent pods, with the most recently started pod first."""
-    infos, usage, node_of = cluster.pods, cluster.usage, state.node_of.tolist()
+    infos, node_of = cluster.pods, state.node_of.tolist()
+    usage_rows: dict[int, Ints] = {}  # replicas share their usage in memory
     classes = []
     for index, pods in enumerate(members):
         if index % _CLASSES_PER_REPORT == 0:
@@ -177,18 +177,20 @@ def _victim_classes(
         if len(pods) > 1:
             pods.sort(key=lambda i: (infos[i].start, i), reverse=True)
         first = infos[i := pods[0]]
+        if (usage := usage_rows.get(id(first.usage))) is None:
+            usage = usage_rows[id(first.usage)] = cluster.usage[i]
         classes.append(
-            VictimClass(
-                index=index,
-                node=node_of[i],
-                pods=tuple(pods),
-                priority=first.priority,
-                min_preemptor_priority=min_preemptor_priority(cluster, i),
-                usage=usage[i],
-                terminating=first.terminating,
-                min_priority_to_violate_pdb=first.min_priority_to_violate_pdb,
-                pdb_indices=pdbs_of(i),
-                unit=unit_of(i),
+            VictimClass(  # keywords would double the time that this takes
+                index,
+                node_of[i],
+                tuple(pods),
+                first.priority,
+                min_preemptor_priority(cluster, i),
+                usage,
+                first.terminating,
+                first.min_priority_to_violate_pdb,
+                pdbs_of(i),
+                unit_of(i),
             )
         )
     return tuple(classes)

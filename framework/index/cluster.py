@@ -384,6 +384,11 @@ class Cluster:
         limits = (info.min_priority_to_violate_pdb for info in self.pods)
         return np.array([unguarded if limit is None else limit for limit in limits], dtype=np.int64)
 
+    @cached_attribute(Dependency.PODS)
+    def pods_with_rare_fields(self) -> list[PodInfo]:
+        """The pods with `has_rare_fields`. Searching these is much faster than reading every pod's spec."""
+        return [info for info in self.pods if info.has_rare_fields]
+
     @cached_property
     def lowest_priority(self) -> int:
         """The lowest priority of any pod, on a node or not; 0 if there are no pods."""
@@ -475,6 +480,9 @@ class _PodParser:
             nominated=pod.status.nominated_node_name or "",
             fallback_criteria_met=self._fallback_criteria(pod),
             default_selector=self._selectors.select(pod.namespace, labels, pod.metadata.controller),
+            has_rare_fields=bool(
+                spec.scheduling_group or spec.workload_ref or spec.queueing or spec.resource_claims
+            ),
         )
 
     def ignores_conditions(self, pod: Pod) -> bool:

@@ -82,6 +82,8 @@ class PodInfo:
         The `fallbackCriteria` of its spread constraints (KEP-3990) that hold; empty if the gate is off.
     default_selector : CompiledSelector
         The selector of default spread constraints (services and controller); empty if there is none.
+    has_rare_fields : bool
+        Whether its spec names a group, a job queue or ResourceClaims.
     """
 
     index: int
@@ -107,6 +109,7 @@ class PodInfo:
     nominated: str
     fallback_criteria_met: frozenset[str]
     default_selector: CompiledSelector
+    has_rare_fields: bool
     # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
     cls_ignoring_claims: int = -1

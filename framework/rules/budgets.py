@@ -17,9 +17,9 @@ if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, because that slows the creation of thousands
 class Budget:
-    """One PodDisruptionBudget.
+    """One PodDisruptionBudget. Do not modify it.
 
     Attributes
     ----------
@@ -82,8 +82,20 @@ def budgets_of(cluster: "Cluster", i: int) -> tuple[Budget, ...]:
 
 def charged_budgets(cluster: "Cluster", i: int) -> list[int]:
     """Return the indices of the budgets that evicting pod i uses: those that do not list it as disrupted."""
-    pod = cluster.pods[i].pod
-    return [b.index for b in budgets_of(cluster, i) if not b.disrupted or pod.name not in b.disrupted]
+    info, known = cluster.pods[i], _charged_by_label_class(cluster)
+    if (charged := known.get(info.label_class)) is None:
+        covering = budgets_of(cluster, i)
+        for budget in covering:
+            if budget.disrupted:
+                return [b.index for b in covering if info.pod.name not in b.disrupted]
+        charged = known[info.label_class] = tuple([b.index for b in covering])
+    return list(charged)
+
+
+@cached(Dependency.PODS, any_queue=True)
+def _charged_by_label_class(cluster: "Cluster") -> dict[int, tuple[int, ...]]:
+    """Return the table of `charged_budgets`, for the label classes whose budgets list no disrupted pod."""
+    return {}
 
 
 @cached(Dependency.INPUT, any_queue=True)

@@ -170,7 +170,7 @@ def _build_groups(cluster: "Cluster") -> tuple[Group, ...]:
     if not cluster.gates.enabled("GenericWorkload"):
         return ()
     members: dict[GroupName, list[int]] = {}
-    for info in cluster.pods:
+    for info in cluster.pods_with_rare_fields:
         reference = group_name(info.pod)
         if reference is not None:
             members.setdefault(reference, []).append(info.index)

@@ -18,15 +18,14 @@ if TYPE_CHECKING:
 def queue_class_of(cluster: Cluster, i: int) -> str:
     """Return the class of a running pod that only its queueing system evicts; empty for any other pod."""
     info = cluster.pods[i]
-    queueing = info.pod.spec.queueing
+    queueing = info.pod.spec.queueing if info.has_rare_fields else None
     return "" if queueing is None or info.terminating else queueing.victim_class
 
 
 @cached(Dependency.PODS, any_queue=True)
 def pods_with_queue_class(cluster: Cluster) -> list[int]:
     """Return the pods that have a `queue_class_of`; shared."""
-    queued = (info.index for info in cluster.pods if info.pod.spec.queueing is not None)
-    return [i for i in queued if queue_class_of(cluster, i)]
+    return [info.index for info in cluster.pods_with_rare_fields if queue_class_of(cluster, info.index)]
 
 
 def may_evict(cluster: Cluster, pod: int, victim: int) -> bool:

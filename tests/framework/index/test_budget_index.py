@@ -5,7 +5,7 @@ from itertools import product
 from support.builders.core import cluster, node, pod
 
 from kubestow.framework.build import build_cluster
-from kubestow.framework.rules.budgets import budgets, budgets_of
+from kubestow.framework.rules.budgets import budgets, budgets_of, charged_budgets
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
 
 
@@ -31,3 +31,15 @@ def test_pdb_index_handles_all_operators_in_input_order():
     matching_pdbs = [[budget.index for budget in budgets_of(indexed, i)] for i in range(len(pods))]
     assert len(budgets(indexed)) == 8
     assert matching_pdbs == [[], [1], [0, 1], [0], [1, 2, 3]]
+
+
+def test_only_the_disrupted_replica_is_not_charged():
+    pdb = PodDisruptionBudget.model_validate(
+        {
+            "metadata": {"name": "b"},
+            "spec": {"selector": {"matchLabels": {"app": "a"}}},
+            "status": {"disruptedPods": {"q": "2026-03-01T08:00:00Z"}},
+        }
+    )
+    indexed = build_cluster(cluster(node("n"), *(pod(name).label(app="a").on("n") for name in "pqr"), pdb))
+    assert [charged_budgets(indexed, i) for i in range(3)] == [[0], [], [0]]
