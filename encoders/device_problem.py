@@ -227,12 +227,41 @@ class DeviceProblem:
         return max_pods
 
     def _max_claims_on(self, spec: ClaimSpec, nodes: Ints) -> Ints:
-        """Return `_max_claims` for some nodes, computed once for each."""
+        """Return `_max_claims` for some nodes, computed once for equivalent ones."""
         if (known := self._max_claims_cache.get(spec.number)) is None:
             known = self._max_claims_cache[spec.number] = np.full(self.cluster.n_nodes, -1, dtype=np.int64)
-        for node in nodes[known[nodes] < 0].tolist():
+        nodes = self._first_equivalent_node[nodes]
+        for node in set(nodes[known[nodes] < 0].tolist()):
             known[node] = self._max_claims(spec, node)
         return known[nodes]
+
+    @cached_property
+    def _first_equivalent_node(self) -> Ints:
+        """For each node, the first one whose devices give every claim the same `_max_claims`; int64[N]."""
+        views = [self.index.inventory.view(node) for node in range(self.cluster.n_nodes)]
+        first_by_key: dict[Hashable, int] = {}
+        first_by_view: dict[View, int] = {}
+        for node, view in enumerate(views):
+            if view not in first_by_view:
+                first_by_view[view] = first_by_key.setdefault(self._supply_key(view), node)
+        return np.array([first_by_view[view] for view in views], dtype=np.int64)
+
+    def _supply_key(self, view: View) -> Hashable:
+        """Return everything that `_max_claims` reads of a view."""
+        devices = [
+            (
+                device.content,
+                device.capacity_class,
+                device.taints,
+                device.needs_disabled_gate,
+                device.has_disabled_binding_conditions,
+                device.accessible_from(view.node),
+                self.may_be_free(self.kind(device)),
+            )
+            for pool in view.pools
+            for device in pool.devices
+        ]
+        return any(pool.incomplete or pool.invalid for pool in view.pools), *devices
 
     def _max_claims(self, spec: ClaimSpec, node: int) -> int:
         """Bound how many claims with equal requests can have devices on a node at once."""
@@ -317,6 +346,8 @@ class DeviceProblem:
         visible = self._visible_devices()
         self.distinct_devices = identity_matters and len(visible) <= MAX_DISTINCT_DEVICES
         self.ignores_identity = identity_matters and not self.distinct_devices
+        packed_nodes: Bools | None = None
+        access: bytes | None = None
         for device, seen_from in visible.values():
             accessible_nodes = self._accessible_nodes(device)
             holder = holders.get(device.identity)
@@ -325,7 +356,9 @@ class DeviceProblem:
                 kind_key = device.number
             else:
                 taints = tuple((taint.key, taint.value, taint.effect) for taint in device.taints)
-                access = None if accessible_nodes is None else np.packbits(accessible_nodes).tobytes()
+                if accessible_nodes is not packed_nodes:  # the devices of a slice usually share their mask
+                    packed_nodes = accessible_nodes
+                    access = None if accessible_nodes is None else np.packbits(accessible_nodes).tobytes()
                 kind_key = (
                     device.content,
                     taints,

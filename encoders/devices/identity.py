@@ -48,11 +48,15 @@ def is_admin(spec: ClaimSpec) -> bool:
 def may_fail(devices: DeviceProblem, alternative: Alternative, node: int) -> bool:
     """Whether the search for an alternative on a node may end in an error."""
     view = devices.index.inventory.view(node)
-    return any(candidate.error is not None for candidate in candidates(view, alternative.selection))
+    if (key := ("may fail", alternative.selection)) not in view.cache:
+        view.cache[key] = any(error is not None for _, error in candidates(view, alternative.selection))
+    return bool(view.cache[key])
 
 
 def may_break_constraint(devices: DeviceProblem, spec: ClaimSpec, node: int) -> bool:
     """Whether a request for all devices may break a constraint, which the allocator treats as an error."""
+    if not spec.constraints:
+        return False
     alternatives = [alternative for request in spec.requests for alternative in request.alternatives]
     for constraint in spec.constraints:
         covered = [alternative for alternative in alternatives if constraint.covers(alternative)]

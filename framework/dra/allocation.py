@@ -32,9 +32,9 @@ class Pick(NamedTuple):
     consumed: Amounts | None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)  # not frozen, because that slows the creation of thousands
 class DeviceResult:
-    """One device that is allocated for a request.
+    """One device that is allocated for a request. Do not modify it.
 
     Attributes
     ----------
@@ -107,19 +107,14 @@ def _document(result: DeviceResult) -> dict[str, Any]:
 
 def read(model: api.AllocationResult, *, failed: bool = False) -> Allocation:
     """Read an allocation from a claim's status."""
-    results = tuple(
-        DeviceResult(
-            request=item.request,
-            id=DeviceId(item.driver, item.pool, item.device),
-            admin=item.admin_access,
-            share=item.share_id or "",
-            consumed=tuple(
-                (qualified(name, item.driver), amount) for name, amount in item.consumed_capacity.items()
-            ),
-        )
-        for item in model.devices.results
-    )
-    return Allocation(results, model.node_selector, failed)
+    return Allocation(tuple(map(_read_result, model.devices.results)), model.node_selector, failed)
+
+
+def _read_result(item: api.DeviceRequestAllocationResult) -> DeviceResult:
+    driver, amounts = item.driver, item.consumed_capacity
+    consumed = [(qualified(name, driver), amount) for name, amount in amounts.items()] if amounts else ()
+    id_ = DeviceId(driver, item.pool, item.device)
+    return DeviceResult(item.request, id_, item.admin_access, item.share_id or "", tuple(consumed))
 
 
 def allocation_from_picks(claim: str, picks: Iterable[Pick], node: str) -> Allocation:

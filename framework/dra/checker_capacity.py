@@ -13,12 +13,15 @@ from ...models.kubernetes.quantity import format_quantity
 from .allocation import Allocation, DeviceResult
 from .checker_view import AnyRequest, Id, PublishedDevice, PublishedDevices
 
+_ZERO = Fraction(0)
+
 
 def has_capacities(request: AnyRequest, published: PublishedDevice) -> bool:
     """Whether a device has the capacities that a request needs, ignoring other consumers."""
-    requests = request.capacity.requests if request.capacity is not None else {}
+    if request.capacity is None:
+        return True
     capacities = _capacities(published)
-    for name, amount in requests.items():
+    for name, amount in request.capacity.requests.items():
         capacity = capacities.get(_qualified_name(published.driver, name))
         if capacity is None or amount > capacity.value:
             return False
@@ -87,13 +90,17 @@ def faults(
     newly_allocated: set[Id] = {result.id for key in new for result in allocations[key].results}
     pools = {(driver, pool) for driver, pool, _ in newly_allocated}  # no rule links different pools
     slices = [item for item in devices.slices if (item.spec.driver, item.spec.pool.name) in pools]
-    listed = (PublishedDevice(item, device) for item in slices for device in item.spec.devices)
-    published = {device.id: device for device in listed}
+    published: dict[Id, PublishedDevice] = {}
+    for item in slices:
+        driver, pool = item.spec.driver, item.spec.pool.name
+        for device in item.spec.devices:
+            if (id_ := (driver, pool, device.name)) in newly_allocated:
+                published[id_] = PublishedDevice(item, device)
     blamed = frozenset(new)
     for key, allocation in allocations.items():
-        if key in blamed:
+        if key in blamed and len(allocation.results) > 1:
             yield from _repeated_devices(devices, key, allocation)
-    exclusive, shares = _usage_by_device(devices, allocations)
+    exclusive, shares = _usage_by_device(devices, allocations, {pool for _, pool in pools})
     # Shares allocated before a device stopped being shared do not block an exclusive claim: upstream only
     # looks for shares on shareable devices. For a device that no slice publishes, that cannot be told, so its
     # shares count.
@@ -125,25 +132,25 @@ def _repeated_devices(devices: PublishedDevices, key: str, allocation: Allocatio
 
 
 def _usage_by_device(
-    devices: PublishedDevices, allocations: Mapping[str, Allocation]
+    devices: PublishedDevices, allocations: Mapping[str, Allocation], pool_names: set[str]
 ) -> tuple[Counter[Id], dict[Id, list[DeviceResult]]]:
-    """Return each device's number of exclusive allocations, and its shares. Admin access uses nothing."""
-    exclusive: Counter[Id] = Counter()
+    """Return the number of exclusive allocations, and the shares, of each device in some pools."""
+    exclusive: list[Id] = []
     shares: dict[Id, list[DeviceResult]] = {}
     for allocation in allocations.values():
         for result in allocation.results:
-            if result.admin:
+            if result.admin or result.id.pool not in pool_names:  # admin access uses nothing
                 continue
             if _is_share(devices, result):
                 shares.setdefault(result.id, []).append(result)
             else:
-                exclusive[result.id] += 1
-    return exclusive, shares
+                exclusive.append(result.id)
+    return Counter(exclusive), shares
 
 
 def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
     for name, capacity in _capacities(published).items():
-        total = sum((dict(result.consumed).get(name, Fraction(0)) for result in shares), Fraction(0))
+        total = sum((dict(result.consumed).get(name, _ZERO) for result in shares), _ZERO)
         if total > capacity.value:
             available, consumed = format_quantity(capacity.value), format_quantity(total)
             yield (
@@ -172,8 +179,10 @@ def _counter_faults(
                 value_of[*declared_scope, counter_set.name, name] = counter.value
         consumed_scope = (*pool, slice_.name) if spec.shared_counters else pool
         for device in spec.devices:
-            id_ = (spec.driver, spec.pool.name, device.name)
-            if id_ not in allocated:
+            if (
+                not device.consumes_counters
+                or (id_ := (spec.driver, spec.pool.name, device.name)) not in allocated
+            ):
                 continue
             for consumption in device.consumes_counters:
                 for name, counter in consumption.counters.items():

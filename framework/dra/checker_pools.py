@@ -63,7 +63,7 @@ class PublishedPools:
         self._validates_whole_pools = release.whole_pools
         self._partitions = partitions
         self._pools = _by_pool(enabled)
-        self._all_pools = _by_pool(all_slices)
+        self._all_pools = self._pools if len(all_slices) == len(enabled) else _by_pool(all_slices)
         # Node name -> (position, name) of its local pools. Pools that several nodes may see are under "".
         self._pools_by_node: dict[str, list[tuple[int, tuple[str, str]]]] = {}
         for number, (name, slices) in enumerate(self._pools.items()):

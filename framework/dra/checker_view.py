@@ -4,7 +4,7 @@ It is written independently of the allocator's `inventory` and `selection`, so t
 errors.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.kubernetes import resource_api as api
@@ -15,7 +15,7 @@ from .cel.values import pack_quantity, pack_version
 from .checker_pools import PublishedPool, PublishedPools
 
 if TYPE_CHECKING:
-    from ...models.kubernetes.label_selectors import NodeSelector
+    from ...models.kubernetes.label_selectors import CompiledNodeSelector, NodeSelector
     from ...models.kubernetes.node import Node
     from ...models.snapshot import Snapshot
 
@@ -44,7 +44,8 @@ class PublishedDevice(NamedTuple):
     @property
     def id(self) -> Id:
         """The device's identifier in an allocation."""
-        return self.driver, self.slice_.spec.pool.name, self.device.name
+        spec = self.slice_.spec
+        return spec.driver, spec.pool.name, self.device.name
 
     def accessible_from(self, node: "Node") -> bool:
         """Whether a node can access the device."""
@@ -85,6 +86,7 @@ class PublishedDevices:
             self.slices, snapshot.resource_slices, self.release, partitions=self.partitions_enabled
         )
         self._accessible: dict[str, dict[Id, PublishedDevice]] = {}
+        self._matches: dict[Hashable, bool] = {}
 
     def pools(self, node: "Node") -> Iterator[PublishedPool]:
         """Iterate over the pools that a node sees."""
@@ -119,7 +121,7 @@ class PublishedDevices:
 
     def tolerated(self, request: AnyRequest, published: PublishedDevice) -> bool:
         """Whether a request tolerates all taints of a device."""
-        if not self._taints_enabled:
+        if not self._taints_enabled or not (self._rules or published.device.taints):
             return True
         taints = [
             *published.device.taints,
@@ -155,15 +157,28 @@ class PublishedDevices:
 
     def _matches_selectors(self, selectors: Sequence[api.DeviceSelector], published: PublishedDevice) -> bool:
         """Whether a device matches all CEL selectors; one that fails on it counts as no match."""
-        device, driver = published.device, published.driver
+        device = published.device
+        expressions = tuple(["" if item.cel is None else item.cel.expression for item in selectors])
+        # The snapshot's devices share equal attributes and capacities in memory.
+        key = (
+            expressions,
+            published.driver,
+            id(device.attributes),
+            id(device.capacity or None),
+            self.allows_shares(device),
+        )
+        if key not in self._matches:
+            self._matches[key] = self._evaluate(expressions, device, published.driver)
+        return self._matches[key]
+
+    def _evaluate(self, expressions: Sequence[str], device: api.Device, driver: str) -> bool:
         values = device_values(
             driver,
             _by_domain({name: self._value(item) for name, item in device.attributes.items()}, driver),
             _by_domain({name: pack_quantity(item.value) for name, item in device.capacity.items()}, driver),
             shared=self.allows_shares(device),
         )
-        for selector in selectors:
-            expression = "" if selector.cel is None else selector.cel.expression
+        for expression in expressions:
             try:
                 if not compiled(expression).matches(values):
                     return False
@@ -206,18 +221,18 @@ class NodeAccess:
     def __init__(self, nodes: Mapping[str, "Node"]) -> None:
         self._nodes = nodes
         self._all_nodes = frozenset(nodes)
-        self._selected: dict[NodeSelector, frozenset[str]] = {}
+        self._selected: dict[CompiledNodeSelector, frozenset[str]] = {}
         self._with_access: dict[int, tuple[_NodeSelection, frozenset[str]]] = {}
 
     def selected(self, selector: "NodeSelector | None") -> frozenset[str]:
         """Return the names of the nodes that match a node selector."""
         if selector is None:
             return self._all_nodes
-        nodes = self._selected.get(selector)
+        nodes = self._selected.get(selector.compiled)
         if nodes is None:
             candidates = self._candidate_nodes(selector)
             nodes = frozenset(name for name in candidates if _selects(selector, self._nodes[name]))
-            self._selected[selector] = nodes
+            self._selected[selector.compiled] = nodes
         return nodes
 
     def with_access(self, published: PublishedDevice) -> frozenset[str]:

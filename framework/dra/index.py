@@ -64,6 +64,7 @@ class DeviceIndex:
         self._pod_claims = PodClaims(self.claims, groups)
         self._of_pod: dict[int, tuple[PodClaim, ...] | UnusableClaimError] = {}
         self._specs_of: dict[str, ClaimSpec] = {}
+        self._specs_by_id: dict[int, ClaimSpec] = {}  # equal claims share their spec in memory
         self._needs_devices: dict[int, bool] = {}
 
     @cached_property
@@ -120,7 +121,10 @@ class DeviceIndex:
         snapshot = self.cluster.snapshot
         for item in snapshot.device_classes:
             yield item, "spec", item.spec.selectors
+        first_by_spec: dict[int, api.ResourceClaim] = {}  # equal claims share their spec in memory
         for claim in snapshot.resource_claims:
+            first_by_spec.setdefault(id(claim.spec), claim)
+        for claim in first_by_spec.values():
             yield from (
                 (claim, *entry) for entry in _in_requests(claim.spec.devices.requests, "spec.devices")
             )
@@ -140,7 +144,10 @@ class DeviceIndex:
         """Return the specification of a claim in the input."""
         spec = self._specs_of.get(key)
         if spec is None:
-            spec = self._specs_of[key] = self.specs.of(self.claims[key].spec.devices)
+            devices = self.claims[key].spec.devices
+            if id(devices) not in self._specs_by_id:
+                self._specs_by_id[id(devices)] = self.specs.of(devices)
+            spec = self._specs_of[key] = self._specs_by_id[id(devices)]
         return spec
 
     def claims_of(self, i: int) -> tuple[PodClaim, ...]:
@@ -325,7 +332,7 @@ def _uses_devices(cluster: "Cluster") -> bool:
     if not cluster.gates.enabled("DynamicResourceAllocation"):
         return False
     has_objects = bool(snapshot.resource_claims or snapshot.device_classes)
-    return has_objects or any(info.pod.spec.resource_claims for info in cluster.pods)
+    return has_objects or any(info.pod.spec.resource_claims for info in cluster.pods_with_rare_fields)
 
 
 @cached(Dependency.NODES | Dependency.PODS)

@@ -95,10 +95,8 @@ class _Retracer:
             known_names = {item.result_name for request in spec.requests for item in request.alternatives}
             if unknown_names := by_request.keys() - known_names:
                 return f"a device for the unknown request {min(unknown_names)}"
-            if (
-                node_selector_for([devices[r.id] for r in allocation.results], self._node_name)
-                != allocation.selector
-            ):
+            selector = node_selector_for([devices[r.id] for r in allocation.results], self._node_name)
+            if selector is not allocation.selector and selector != allocation.selector:  # `!=` is slow
                 return f"devices that are not allocated for node {self._node_name}"
         return ""
 

@@ -82,10 +82,10 @@ class ClaimState:
         self._added_by_pod: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
         for key, allocation in index.initial_allocations.items():
             self._allocate(key, allocation)
-        for claim in index.claims.values():
+        for key, claim in index.claims.items():
             if not index.is_reserved_for_empty_group(claim):
                 for reference in claim.status.reserved_for:
-                    self._reserve(claim.key, index.consumer(claim.namespace, reference))
+                    self._reserve(key, index.consumer(claim.namespace, reference))
 
     @classmethod
     def of(cls, cluster: "Cluster") -> "ClaimState | None":
@@ -237,7 +237,8 @@ class ClaimState:
         """Count a device as allocated (`sign` 1) or freed (-1), and give its pool a new version."""
         if result.admin:
             return
-        self._before_change(_USAGE_TABLES)
+        if self._shared_tables:
+            self._before_change(_USAGE_TABLES)
         inventory = self._index.inventory
         identity = inventory.identify(result.id)
         pool = inventory.pool_of[identity]

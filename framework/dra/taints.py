@@ -40,6 +40,8 @@ def apply_taints(
     """Give every device its repelling taints: its own, then those of the rules that name it."""
     rules = [rule for rule in rules if repels(rule.spec.taint) and rule.spec.device_selector is not None]
     for device in devices:
+        if not (rules or device.spec.taints):
+            continue
         device_taints = tuple(taint for taint in device.spec.taints if repels(taint))
         rule_taints = tuple(rule.spec.taint for rule in rules if _selects(rule.spec, device, selections))
         device.taints = device_taints + rule_taints

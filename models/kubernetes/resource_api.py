@@ -317,7 +317,7 @@ class ResourceClaim(KubeObject):
 
     api_version: str = "resource.k8s.io/v1"
     kind: str = "ResourceClaim"
-    spec: ResourceClaimSpec = shared(ResourceClaimSpec())
+    spec: Annotated[ResourceClaimSpec, interned()] = shared(ResourceClaimSpec())
     status: ResourceClaimStatus = shared(ResourceClaimStatus())
 
     @model_validator(mode="before")
