@@ -158,18 +158,16 @@ class NodeVolumeLimits(FilterPlugin):
         for driver, plugin, count in data.volumes.exclusive:
             if attachments.counts_on(plugin, n):
                 exclusive_counts[driver] = exclusive_counts.get(driver, 0) + count
-        shared = tuple(volume for volume in data.volumes.shared if attachments.counts_on(volume.plugin, n))
-        drivers = exclusive_counts.keys() | {volume.driver for volume in shared}
-        return _Fork(
-            node=n,
-            absent=attachments.missing_drivers(data.volumes, n),
-            exclusive=exclusive_counts,
-            shared=shared,
-            counts={driver: int(state.volumes.counts[driver][n]) for driver in drivers},
-            limits={driver: int(attachments.limits[driver][n]) for driver in drivers},
-            attached=state.volumes.attached,
-            changed={},
-        )
+        drivers, shared = list(exclusive_counts), data.volumes.shared
+        if shared:
+            shared = tuple(volume for volume in shared if attachments.counts_on(volume.plugin, n))
+            drivers += [volume.driver for volume in shared]
+        counts, limits = {}, {}
+        for driver in drivers:
+            counts[driver] = state.volumes.counts[driver].item(n)
+            limits[driver] = attachments.limits[driver].item(n)
+        absent = attachments.missing_drivers(data.volumes, n)
+        return _Fork(n, absent, exclusive_counts, shared, counts, limits, state.volumes.attached, {})
 
     def concerned(self, data: _Incoming) -> "Bools":
         """Return which pods have volumes."""
@@ -298,10 +296,10 @@ class NodeVolumeLimits(FilterPlugin):
         """Return the node's verdict."""
         if fork.absent:
             return _ABSENT
-        full = any(
-            fork.counts[driver] + new > fork.limits[driver] for driver, new in self._new_volumes(fork).items()
-        )
-        return _FULL if full else 0
+        for driver, new in self._new_volumes(fork).items():
+            if fork.counts[driver] + new > fork.limits[driver]:
+                return _FULL
+        return 0
 
     def _new_volumes(self, fork: _Fork) -> dict[str, int]:
         """Return how many volumes of each driver no pod of the node uses yet."""

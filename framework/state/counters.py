@@ -54,7 +54,7 @@ class Counters:
     n_nodes : int
     """
 
-    __slots__ = ("_cells", "_counters", "_keys_by_class", "_long", "_members", "_n_nodes")
+    __slots__ = ("_cells", "_counters", "_long", "_members", "_n_nodes", "keys_by_class")
 
     def __init__(self, members: CountClassMembers, n_nodes: int) -> None:
         self._members = members
@@ -63,7 +63,7 @@ class Counters:
         self._long: deque[_Key] = deque()  # the counters that may be dropped, the oldest first
         self._cells = 0  # their total length
         # The counters to which the pods of each count class contribute.
-        self._keys_by_class: dict[int, tuple[_Key, ...]] = {}
+        self.keys_by_class: dict[int, tuple[_Key, ...]] = {}
 
     def get(
         self,
@@ -104,7 +104,7 @@ class Counters:
             self._long.append(key)
             self._cells += len(counts)
         for count_class in matcher.weight_by_count_class:
-            self._keys_by_class[count_class] = (*self._keys_by_class.get(count_class, ()), key)
+            self.keys_by_class[count_class] = (*self.keys_by_class.get(count_class, ()), key)
         return counts
 
     def in_bin(self, matcher: Matcher, bins: Bins, number: int, node_of: "NDArray[np.int32]") -> int:
@@ -132,9 +132,7 @@ class Counters:
         counter = self._counters.pop(key)
         self._cells -= len(counter.counts)
         for count_class in counter.weight_by_count_class:
-            self._keys_by_class[count_class] = tuple(
-                [k for k in self._keys_by_class[count_class] if k != key]
-            )
+            self.keys_by_class[count_class] = tuple([k for k in self.keys_by_class[count_class] if k != key])
 
     def _count(
         self, matcher: Matcher, bins: Bins | None, node_of: "NDArray[np.int32]", terminating: Bools | None
@@ -154,7 +152,7 @@ class Counters:
 
     def change(self, count_class: int, n: int, by: int, alive_by: int) -> None:
         """Add `by` to a count class's pods on node n, and `alive_by` to those that are not terminating."""
-        for key in self._keys_by_class.get(count_class, ()):
+        for key in self.keys_by_class.get(count_class, ()):
             counts, weights, bin_of_node, excludes_terminating = self._counters[key]
             if difference := alive_by if excludes_terminating else by:
                 counts[n if bin_of_node is None else bin_of_node[n]] += difference * weights[count_class]
@@ -170,5 +168,5 @@ class Counters:
             return other
         other._cells, other._long = self._cells, self._long.copy()  # noqa: SLF001
         other._counters = {key: _Counter(c.counts.copy(), *c[1:]) for key, c in self._counters.items()}  # noqa: SLF001
-        other._keys_by_class = dict(self._keys_by_class)  # noqa: SLF001
+        other.keys_by_class = dict(self.keys_by_class)
         return other

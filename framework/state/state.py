@@ -12,7 +12,7 @@ port rule counts, and looks them up by *count class*, a set of pods that count e
 from __future__ import annotations
 
 from copy import copy
-from itertools import count
+from itertools import count, pairwise
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, Final
 
@@ -171,10 +171,10 @@ class State:
         np.add.at(state.nonzero.T, nodes, cluster.nonzero[bound])
         state.pod_count += np.bincount(nodes, minlength=cluster.n_nodes)
         state.terminating[bound] = [cluster.pods[i].terminating for i in cluster.bound]
-        pods_on: list[list[int]] = [[] for _ in range(cluster.n_nodes)]
-        for i, n in zip(cluster.bound, nodes.tolist(), strict=True):
-            pods_on[n].append(i)
-        state._pods_on = list(map(tuple, pods_on))
+        # A node's numbers are created together, so they are close in memory and its tuple is faster to copy.
+        by_node = tuple(bound[nodes.argsort(kind="stable")].tolist())
+        ends = state.pod_count.cumsum().tolist()
+        state._pods_on = [by_node[start:end] for start, end in pairwise([0, *ends])]
         if state.volumes is not None:
             for i in bound[with_volumes(cluster)[bound]].tolist():
                 state.volumes.place(i, cluster.pods[i].initial_node)
@@ -210,7 +210,8 @@ class State:
         if totals is None or totals.arrays[0] is not self.requested:  # a simulation may replace all three
             totals = self._totals = TotalsWriter(self.requested, self.nonzero, self.pod_count)
         totals.change(info, n, by)
-        self._counters.change(info.count_class, n, by, 0 if self.terminating[i] else by)
+        if info.count_class in self._counters.keys_by_class:
+            self._counters.change(info.count_class, n, by, 0 if self.terminating[i] else by)
 
     def remove(self, i: int, *, devices: bool = True) -> None:
         """Remove pod i from its node; it is no longer terminating either.

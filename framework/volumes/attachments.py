@@ -124,8 +124,9 @@ class Attachments:
         for n, node in enumerate(self._nodes):
             for driver in node.spec.drivers if node else ():
                 if driver.allocatable is not None and driver.allocatable.count is not None:
-                    unlimited = np.full(self._cluster.n_nodes, UNLIMITED, dtype=np.int64)
-                    limits.setdefault(driver.name, unlimited)[n] = driver.allocatable.count
+                    if driver.name not in limits:
+                        limits[driver.name] = np.full(self._cluster.n_nodes, UNLIMITED, dtype=np.int64)
+                    limits[driver.name][n] = driver.allocatable.count
         return limits
 
     def _nodes_without_required_drivers(self) -> dict[str, Bools]:

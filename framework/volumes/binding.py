@@ -12,8 +12,9 @@ Source: kube-scheduler 1.34.1 plugins/volumebinding/binder.go (FindPodVolumes).
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import reduce
 from operator import attrgetter
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -35,9 +36,10 @@ VOLUME_MISSING: Final = 8
 """A claim's volume does not exist."""
 ALL: Final = INACCESSIBLE | NO_VOLUME | NO_SPACE | VOLUME_MISSING
 
+_SIZE: Final = attrgetter("requirements.size")
 
-@dataclass(frozen=True, slots=True)
-class Bindings:
+
+class Bindings(NamedTuple):
     """The claims that placing a pod binds, as (claim key, volume), and the keys of those it provisions."""
 
     bound: tuple[tuple[str, int], ...] = ()
@@ -50,8 +52,10 @@ class BindingRequest:
 
     Attributes
     ----------
-    bound_verdicts : uint8[N]
-        The bound claims' verdict on each node: 0, `INACCESSIBLE` or `VOLUME_MISSING`.
+    accessible : list of bool[N]
+        The nodes that can access each bound or assumed volume, up to the first that does not exist.
+    missing : int
+        `VOLUME_MISSING` if a bound volume does not exist, and otherwise 0.
     pinned : tuple of Unbound
         Claims whose volume is already being provisioned for `node`.
     node : int
@@ -62,7 +66,8 @@ class BindingRequest:
         The remaining claims, smallest first, each with the free volumes that match it.
     """
 
-    bound_verdicts: NDArray[np.uint8]
+    accessible: list[NDArray[np.bool_]]
+    missing: int = 0
     pinned: tuple[Unbound, ...] = ()
     node: int = ANY_NODE
     split: bool = False
@@ -81,7 +86,9 @@ class Binder:
 
     def request_for(self, claims: PodClaims, assumed: AssumedBindings) -> BindingRequest:
         """Evaluate a pod's claims, given the round's bindings so far."""
-        assumed_volumes: list[int] = []
+        request = self._request_for_bound(claims.bound)
+        if not claims.unbound:
+            return request
         pinned: list[Unbound] = []
         unmatched: list[Unbound] = []
         nodes: set[int] = set()
@@ -95,15 +102,16 @@ class Binder:
                 else claim.selected
             )
             if volume is not None:
-                assumed_volumes.append(volume)
+                if not request.missing:
+                    request.accessible.append(self._claims.storage.nodes_of(volume))
             elif node != ANY_NODE:
                 pinned.append(claim)
                 nodes.add(node)
             else:
                 unmatched.append(claim)
-        unmatched.sort(key=attrgetter("requirements.size"))
-        request = BindingRequest(self._bound_verdicts(claims.bound, assumed_volumes), tuple(pinned))
-        request.unmatched = tuple((claim, assumed.free_volumes(claim.requirements)) for claim in unmatched)
+        unmatched.sort(key=_SIZE)
+        request.pinned = tuple(pinned)
+        request.unmatched = tuple([(claim, assumed.free_volumes(claim.requirements)) for claim in unmatched])
         if nodes:
             request.node = min(nodes)
             request.split = len(nodes) > 1
@@ -112,7 +120,7 @@ class Binder:
     def verdicts(self, request: BindingRequest) -> NDArray[np.uint8]:
         """Return the sum of each node's failure flags; uint8[N], 0 for a node that passes."""
         if not (request.pinned or request.unmatched):
-            return request.bound_verdicts
+            return self._bound_verdicts(request)
         n_nodes = self._cluster.n_nodes
         failures: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         # Start from the verdicts if every claim had to be provisioned, where the first failure counts. Then
@@ -136,11 +144,14 @@ class Binder:
         elif nodes_with_volume:
             for n in np.flatnonzero((failures != 0) & np.logical_or.reduce(nodes_with_volume)).tolist():
                 failures[n], _ = self._bind(request, n)
-        return request.bound_verdicts | failures
+        return self._bound_verdicts(request) | failures
 
     def verdict(self, request: BindingRequest, n: int) -> int:
         """Return one node's verdict."""
-        verdict: int = request.bound_verdicts.item(n)
+        verdict = request.missing
+        for nodes in request.accessible:
+            if not nodes[n]:
+                verdict = INACCESSIBLE
         if request.pinned or request.unmatched:
             verdict |= self._bind_unless_pinned_elsewhere(request, n)[0]
         return verdict
@@ -152,7 +163,7 @@ class Binder:
 
     def possible(self, claims: PodClaims) -> NDArray[np.bool_]:
         """Return which nodes can take a pod with these claims as long as every volume is free; bool[N]."""
-        mask: NDArray[np.bool_] = self._bound_verdicts(claims.bound) == 0
+        mask: NDArray[np.bool_] = self._bound_verdicts(self._request_for_bound(claims.bound)) == 0
         for claim in claims.unbound:
             provisionable = provisioning_verdicts(self._cluster, claim.requirements) == 0
             if claim.selected != ANY_NODE:
@@ -171,15 +182,20 @@ class Binder:
             return self._claims.storage.nodes_of(claim.reserved)
         return free_volumes.n_accessible_groups > 0
 
-    def _bound_verdicts(self, bound: Sequence[int], assumed_volumes: Sequence[int] = ()) -> NDArray[np.uint8]:
-        """Filter every node by the bound and assumed volumes; the first failing volume gives the verdict."""
-        passes = self._all_nodes
+    def _request_for_bound(self, bound: Sequence[int]) -> BindingRequest:
+        """Return the request of a pod that has only these bound volumes."""
+        accessible: list[NDArray[np.bool_]] = []
         for v in bound:
             if v == MISSING:
-                return np.where(passes, VOLUME_MISSING, INACCESSIBLE).astype(np.uint8)
-            passes = passes & self._claims.accessible_nodes(v)
-        for v in assumed_volumes:
-            passes = passes & self._claims.storage.nodes_of(v)
+                return BindingRequest(accessible, VOLUME_MISSING)
+            accessible.append(self._claims.accessible_nodes(v))
+        return BindingRequest(accessible)
+
+    def _bound_verdicts(self, request: BindingRequest) -> NDArray[np.uint8]:
+        """Filter every node by the bound and assumed volumes; the first failing volume gives the verdict."""
+        passes = reduce(np.logical_and, request.accessible or [self._all_nodes])
+        if request.missing:
+            return np.where(passes, VOLUME_MISSING, INACCESSIBLE).astype(np.uint8)
         return (~passes).view(np.uint8)  # `INACCESSIBLE` is 1
 
     def _bind_unless_pinned_elsewhere(self, request: BindingRequest, n: int) -> tuple[int, Bindings]:

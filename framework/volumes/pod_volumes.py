@@ -48,7 +48,10 @@ class PodVolumes:
     @property
     def named_claims(self) -> tuple[ClaimUse, ...]:
         """The claims that the pod names, without those of ephemeral volumes."""
-        return tuple(use for use in self.claims if not use.ephemeral)
+        for use in self.claims:
+            if use.ephemeral:
+                return tuple(use for use in self.claims if not use.ephemeral)
+        return self.claims
 
 
 NOTHING: Final = PodVolumes()
