@@ -40,6 +40,9 @@ name = names.NODE_RESOURCES_FIT
 # A class of at most this many pods is bounded with one comparison for each pod, instead of a division.
 _FEW_PODS: Final = 12
 
+# The memory for the cached results of these comparisons.
+_MAX_CACHED_BYTES: Final = 2**23
+
 
 def applies(problem: Problem) -> bool:
     """Whether there are pending pods; every node has capacity limits."""
@@ -130,21 +133,31 @@ class _FittingPods:
     """Counts how many of a few pods fit on each node, by the ranks of amounts, which have a small type."""
 
     def __init__(self, problem: Problem) -> None:
-        self._slots = problem.max_slots.clip(0, _FEW_PODS).astype(np.uint8)
+        self._with_slots = [(problem.max_slots >= count).view(np.uint8) for count in range(_FEW_PODS + 1)]
         rank_type = np.min_scalar_type(problem.cluster.n_nodes)
-        distinct = (np.unique(free, return_inverse=True) for free in problem.max_free)
-        self._by_resource = [(amounts.tolist(), ranks.astype(rank_type)) for amounts, ranks in distinct]
+        distinct = [np.unique(free, return_inverse=True) for free in problem.max_free]
+        self._amounts = [amounts.tolist() for amounts, _ in distinct]
+        self._ranks = [ranks.astype(rank_type) for _, ranks in distinct]
+        self._with_rank: dict[tuple[int, int], NDArray[np.uint8]] = {}
 
     def of(self, requests: Sequence[int], n_pods: int) -> NDArray[np.uint8]:
-        """Return at least `n_pods` for a node that fits them all, and else the number that fit."""
-        max_pods = self._slots
-        for request, (amounts, ranks) in zip(requests, self._by_resource, strict=True):
-            if request > 0 and bisect_left(amounts, n_pods * request):  # some node has too little
-                fitting = (ranks >= bisect_left(amounts, request)).view(np.uint8)
-                for count in range(2, n_pods + 1):
-                    fitting += (ranks >= bisect_left(amounts, count * request)).view(np.uint8)
-                max_pods = np.minimum(max_pods, fitting)
+        """Return how many of `n_pods` fit on each node; shared."""
+        max_pods = self._nodes_that_fit(requests, 1)
+        for count in range(2, n_pods + 1):
+            max_pods = max_pods + self._nodes_that_fit(requests, count)
         return max_pods
+
+    def _nodes_that_fit(self, requests: Sequence[int], count: int) -> NDArray[np.uint8]:
+        """Return 1 for each node that fits `count` pods, and 0 for the others."""
+        fits = self._with_slots[count]
+        for r, request in enumerate(requests):
+            if request > 0 and (rank := bisect_left(self._amounts[r], count * request)):
+                if (has_enough := self._with_rank.get((r, rank))) is None:
+                    if len(self._with_rank) * fits.nbytes > _MAX_CACHED_BYTES:
+                        self._with_rank.clear()
+                    has_enough = self._with_rank[r, rank] = (self._ranks[r] >= rank).view(np.uint8)
+                fits = fits & has_enough
+        return fits
 
 
 # `heedless` is the hook for classes that must be bound last.
