@@ -7,7 +7,6 @@ filters that do not depend on other pods. `victim_classes` groups the running po
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -91,7 +90,7 @@ def build_problem(
     for index, (key, pods) in enumerate(pods_by_key.items()):
         listener("finding classes: classes", index, len(pods_by_key))
         classes.append(builder.build(index, tuple(pods), static_masks[key]))
-    problem = replace(problem, classes=tuple(classes))
+    problem = problem.with_classes(classes)
     _validate_custom_constraints(problem)
     return problem
 

@@ -81,7 +81,8 @@ def _domains(ctx: Context, key: str, classes: Iterable[PodClass]) -> Iterator[Bo
 
 def _matching(problem: Problem, *terms: AffinityTerm) -> Matching:
     """Return the pods that satisfy all of an incoming pod's terms."""
-    matches = partial(matches_all, problem.cluster, terms)
+    is_one_selector = len(terms) == 1 and terms[0].selector is not None
+    matches = None if is_one_selector else partial(matches_all, problem.cluster, terms)
     return problem.memo(
         ("matching terms", terms),
         lambda: problem.select_by_labels(matches, among=terms[0].selector, namespaces=terms[0].namespaces),

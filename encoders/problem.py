@@ -11,7 +11,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from operator import attrgetter
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
 
 import numpy as np
@@ -19,6 +18,7 @@ import numpy as np
 from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
 from ..models.released_names import with_released_names
+from .label_groups import LabelGroups
 from .node_limits import LimitField, total_of
 
 if TYPE_CHECKING:
@@ -38,8 +38,6 @@ T = TypeVar("T")
 # rough estimates; one unit of work takes a few microseconds.
 _SELECT_WORK = 4
 _LABEL_CLASSES_PER_WORK = 8
-
-_INDEX = attrgetter("index")
 
 
 @with_released_names
@@ -193,6 +191,12 @@ class Problem:
             self._memo[key] = make()
         return cast("T", self._memo[key])
 
+    def with_classes(self, classes: Iterable[PodClass]) -> Problem:
+        """Return the problem with other pod classes, sharing the `victim_table`."""
+        problem = replace(self, classes=tuple(classes))
+        vars(problem)["victim_table"] = self.victim_table  # where a cached property keeps its value
+        return problem
+
     def has_memo(self, key: Hashable) -> bool:
         """Whether `memo` has a value for a key."""
         return key in self._memo
@@ -301,8 +305,18 @@ class Problem:
     @cached_property
     def fixed_pods(self) -> tuple[int, ...]:
         """Running pods that no plan evicts."""
-        evictable = {p for v in self.victims for p in v.pods}
-        return tuple([p for p in self.cluster.bound if p not in evictable])
+        return tuple(self.fixed_pod_array.tolist())
+
+    @cached_property
+    def fixed_pod_array(self) -> Ints:
+        """The `fixed_pods` as an array."""
+        is_fixed = np.ones(len(self.cluster.pods), dtype=np.bool_)
+        is_fixed[self.victim_table.pods] = False
+        for k in np.flatnonzero(self.victim_table.sizes > 1).tolist():
+            for pod in self.victims[k].pods:
+                is_fixed[pod] = False
+        bound = np.array(self.cluster.bound, dtype=np.int64)
+        return bound.compress(is_fixed[bound])
 
     def by_labels(self, matches: Callable[[int], bool]) -> Callable[[int], bool]:
         """Memoise a predicate on pods that depends only on their namespace and labels."""
@@ -361,7 +375,7 @@ class Problem:
 
     def select_by_labels(
         self,
-        ask: Callable[[int], bool],
+        ask: Callable[[int], bool] | None,
         *,
         terminating: bool = True,
         among: CompiledSelector | None = None,
@@ -371,9 +385,9 @@ class Problem:
 
         Parameters
         ----------
-        ask : function
+        ask : function or None
             The predicate, which takes a pod's index. It is evaluated once for each distinct namespace and set
-            of labels.
+            of labels. None accepts every pod that `among` and `namespaces` select.
         terminating : bool
             Whether to include pods that are terminating in the input; topology spread does not.
         among : CompiledSelector, optional
@@ -383,63 +397,25 @@ class Problem:
         """
         groups = self._by_label_class
         # A label class (`PodInfo.label_class`) holds the pods whose labels no selector can distinguish.
-        label_classes = groups if among is None else self.cluster.matchers.select(namespaces, among)
-        fixed_nodes: list[int] = []  # the node of each matching pod that cannot be evicted
-        victims: list[VictimClass] = []
-        classes: list[PodClass] = []
-        for label_class in label_classes:
-            if (group := groups.get(label_class)) is not None and ask(group.pod):
-                fixed_nodes += group.running_nodes
-                if terminating:
-                    fixed_nodes += group.terminating_nodes
-                victims += group.victims
-                classes += group.classes
-        if not terminating:
-            victims = [v for v in victims if not v.terminating]
-        if len(label_classes) > 1:
-            victims.sort(key=_INDEX)
-            classes.sort(key=_INDEX)
-        checkpoint(_SELECT_WORK + len(label_classes) // _LABEL_CLASSES_PER_WORK)
-        return Matching(
-            fixed_nodes=np.array(fixed_nodes, dtype=np.int64),
-            n_nodes=self.cluster.n_nodes,
-            victims=tuple(victims),
-            classes=tuple(classes),
-        )
+        candidates = groups.first_pods if among is None else self.cluster.matchers.select(namespaces, among)
+        if ask is None:
+            label_classes = list(candidates)
+        else:
+            first_pods = groups.first_pods
+            label_classes = [k for k in candidates if k in first_pods and ask(first_pods[k])]
+        fixed_nodes, victims, classes = groups.select(label_classes, terminating=terminating)
+        checkpoint(_SELECT_WORK + len(candidates) // _LABEL_CLASSES_PER_WORK)
+        return Matching(fixed_nodes, self.cluster.n_nodes, victims, classes)
 
     @cached_property
-    def _by_label_class(self) -> dict[int, _LabelGroup]:
-        pods, node_of = self.cluster.pods, self.state.node_of.tolist()
-        groups: dict[int, _LabelGroup] = {}
-
-        def group_of(i: int) -> _LabelGroup:
-            if (group := groups.get(label_class := pods[i].label_class)) is None:
-                group = groups[label_class] = _LabelGroup(i, [], [], [], [])
-            return group
-
-        for p in self.fixed_pods:
-            group = group_of(p)
-            nodes = group.terminating_nodes if pods[p].terminating else group.running_nodes
-            nodes.append(node_of[p])
-        for v in self.victims:
-            group_of(v.pods[0]).victims.append(v)
-        for c in self.classes:
-            group_of(c.pods[0]).classes.append(c)
-        return groups
-
-
-@dataclass(eq=False, slots=True)
-class _LabelGroup:
-    """The pods of one label class, of which `pod` is a representative.
-
-    The two lists of nodes have an entry for each pod that cannot be evicted.
-    """
-
-    pod: int
-    running_nodes: list[int]
-    terminating_nodes: list[int]
-    victims: list[VictimClass]
-    classes: list[PodClass]
+    def _by_label_class(self) -> LabelGroups[VictimClass, PodClass]:
+        class_pods = np.array([c.pods[0] for c in self.classes], dtype=np.int64)
+        return LabelGroups(
+            self.state,
+            self.fixed_pod_array,
+            (self.victims, self.victim_table.pods),
+            (self.classes, class_pods),
+        )
 
 
 @dataclass(eq=False)

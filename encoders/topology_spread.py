@@ -271,10 +271,11 @@ def _matching_pods(
     problem: Problem, constraint: SpreadConstraint, pod: int, *, include_terminating: bool
 ) -> Matching:
     """Return the pods that a pod's constraint counts; shared by equal selectors."""
+    is_plain = constraint.selector is not None and not constraint.selector.is_empty
     return problem.memo(
         ("counted by spread", constraint.namespace, constraint.selector, include_terminating),
         lambda: problem.select_by_labels(
-            partial(spread_matches, problem.cluster, constraint, pod),
+            None if is_plain else partial(spread_matches, problem.cluster, constraint, pod),
             terminating=include_terminating,
             among=constraint.selector,
             namespaces=frozenset((constraint.namespace,)),

@@ -99,6 +99,7 @@ class MatcherIndex:
 
     def __init__(self, label_classes: Sequence[LabelClass], label_class_of: Ints) -> None:
         self.label_classes = label_classes
+        self.label_class_of = label_class_of
         self._n_count_classes = len(label_class_of)
         self._count_classes_of_label_class: list[list[int]] = [[] for _ in label_classes]
         for count_class, label_class in enumerate(label_class_of.tolist()):

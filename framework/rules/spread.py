@@ -3,7 +3,7 @@
 `constraints_of` returns the constraints of pod `i`, an index into `Cluster.pods`. A constraint is *hard* if
 it filters and *soft* if it only scores. A DoNotSchedule constraint *falls back* to soft once all its
 `fallbackCriteria` hold. Masks over the N nodes that are marked *shared* are cached, so do not modify them.
-Caches are keyed by the pod's class of equivalent pods, `PodInfo.cls_ignoring_claims`.
+Constraints are cached by the pod's class of equivalent pods, `PodInfo.cls_ignoring_claims`.
 
 Sources: kube-scheduler 1.34.1 plugins/podtopologyspread (common.go, filtering.go), KEP-895, KEP-3022,
 KEP-3094, KEP-3243, KEP-3990.
@@ -11,14 +11,14 @@ KEP-3094, KEP-3243, KEP-3990.
 
 from collections.abc import Hashable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final, cast
+from typing import TYPE_CHECKING, Final, NamedTuple, cast
 
 import numpy as np
 
 from ...models.kubernetes.config import PodTopologySpreadArgs
 from ...models.kubernetes.features import FeatureGates
-from ...models.kubernetes.label_selectors import CompiledSelector, requirement
-from ...models.kubernetes.pod import Pod, TopologySpreadConstraint
+from ...models.kubernetes.label_selectors import CompiledSelector, Requirement
+from ...models.kubernetes.pod import Pod, PodSpec, TopologySpreadConstraint
 from ..definitions import names
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
@@ -99,11 +99,14 @@ def parse_constraint(
     if selector is None and constraint.label_selector is not None:
         selector = constraint.label_selector.compiled
         if constraint.match_label_keys and gates.enabled("MatchLabelKeysInPodTopologySpread"):
-            keys = (key for key in constraint.match_label_keys if key in labels)
-            selector = selector.and_also(*(requirement(key, "In", (labels[key],)) for key in keys))
+            keys = constraint.match_label_keys
+            selector = selector.and_also(
+                *[Requirement(key, "In", (labels[key],)) for key in keys if key in labels]
+            )
     honours_policies = gates.enabled("NodeInclusionPolicyInPodTopologySpread")
-    may_fall_back = gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard
-    criteria = constraint.fallback_criteria if may_fall_back else ()
+    criteria = constraint.fallback_criteria
+    if criteria and not (gates.enabled("PodTopologySpreadFallbackMode") and constraint.is_hard):
+        criteria = ()
     honours_min_domains = gates.enabled("MinDomainsInPodTopologySpread")
     return SpreadConstraint(
         topology_key=constraint.topology_key,
@@ -228,10 +231,6 @@ def _intersection(cluster: "Cluster", masks: list[Bools]) -> tuple[Bools, list[B
     return cluster.arrays.shared(np.logical_and.reduce(masks)), masks
 
 
-@cached(
-    Dependency.NODES | Dependency.TAINTS,
-    key=lambda cluster, i, constraint: (cluster.pods[i].cls_ignoring_claims, constraint.index),
-)
 def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Bools:
     """Return which nodes take part in the count of one of pod i's DoNotSchedule constraints.
 
@@ -242,11 +241,40 @@ def eligible_nodes(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> 
     -------
     bool[N], shared
     """
+    return _eligibility(cluster, i, constraint).nodes
+
+
+class _Eligibility(NamedTuple):
+    """The result of `eligible_nodes`, also as bytes. Holding `spec` keeps the ids in its cache key valid."""
+
+    nodes: Bools
+    content: bytes
+    spec: PodSpec
+
+
+def _eligibility_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> Hashable:
+    """Identify the fields that `eligible_nodes` reads, which many workloads share in memory."""
+    info = cluster.pods[i]
+    spec = info.pod.spec
+    return (
+        id(spec.topology_spread_constraints),
+        id(spec.node_selector or None),
+        id(spec.required_node_affinity),
+        id(spec.tolerations),
+        info.scheduler,
+        info.fallback_criteria_met,
+        constraint.index,
+    )
+
+
+@cached(Dependency.NODES | Dependency.TAINTS, key=_eligibility_key)
+def _eligibility(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> _Eligibility:
     if constraint.fallen_back:
         keyed = tuple(c for c in constraints_of(cluster, i) if c.when == HARD)
     else:
         keyed = hard_constraints(cluster, i)
-    return counted_nodes(cluster, i, constraint, nodes_with_keys(cluster, keyed))
+    nodes = counted_nodes(cluster, i, constraint, nodes_with_keys(cluster, keyed))
+    return _Eligibility(nodes, _mask_bytes(cluster, nodes)[1], cluster.pods[i].pod.spec)
 
 
 def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple[Hashable, ...]:
@@ -254,15 +282,13 @@ def group_key(cluster: "Cluster", i: int, constraint: SpreadConstraint) -> tuple
 
     That is: equal namespace, topology key, effective selector, maxSkew, minDomains and eligible nodes.
     """
-    eligible = eligible_nodes(cluster, i, constraint)
-    _, nodes = _mask_bytes(cluster, eligible)
     return (
         constraint.namespace,
         constraint.topology_key,
         constraint.selector,
         constraint.max_skew,
         constraint.min_domains,
-        nodes,
+        _eligibility(cluster, i, constraint).content,
     )
 
 

@@ -10,6 +10,7 @@ stands for any namespace, or for any value.
 
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import chain
 from typing import Final, Generic, TypeVar
 
 from .label_selectors import CompiledSelector, Requirement
@@ -24,6 +25,9 @@ _Label = tuple[str, str | None]
 
 _MAX_NAMESPACES: Final = 16
 """A selector of more namespaces is indexed as if it applied in all."""
+
+_FEW_CANDIDATES: Final = 8
+"""Testing this many objects is faster than looking for a shorter list of candidates."""
 
 
 def index_scopes(namespaces: Scope) -> Collection[str | None]:
@@ -49,48 +53,54 @@ class LabelIndex:
 
     def __init__(self, objects: Sequence[tuple[str, Mapping[str, str]]]) -> None:
         self._objects = objects
-        self._with_key: defaultdict[str, list[int]] = defaultdict(list)
         self._in_namespace: defaultdict[str, list[int]] = defaultdict(list)
-        for number, (namespace, labels) in enumerate(objects):
+        for number, (namespace, _) in enumerate(objects):
             self._in_namespace[namespace].append(number)
-            for key in labels:
-                self._with_key[key].append(number)
-        # Selectors read few of the keys, so the postings of each are made on first use.
-        self._postings: dict[tuple[str, bool, bool], dict[tuple[str | None, str | None], list[int]]] = {}
+        # Selectors read few of the namespaces and keys, so these tables are filled on first use.
+        self._by_key: dict[str | None, dict[str, list[int]]] = {}
+        self._postings: dict[tuple[str | None, str], dict[str, list[int]]] = {}
 
     def select(self, namespaces: Scope, selector: CompiledSelector) -> list[int]:
         """Return the positions of the matching objects, ascending."""
-        objects, scopes = self._objects, index_scopes(namespaces)
-        # Each requirement gives a list of candidates that includes all matches. Test the shortest list.
-        shortest: list[Sequence[int]] | None = None
-        for item in selector.requirements:
-            if (labels := _required_labels(item)) is not None:
-                postings = [self._listed(scope, *label) for scope in scopes for label in labels]
-                if shortest is None or sum(map(len, postings)) < sum(map(len, shortest)):
-                    shortest = postings
-        if shortest is None:
-            shortest = [range(len(objects)) if s is None else self._in_namespace.get(s, ()) for s in scopes]
-        matches = [
-            number
-            for numbers in shortest
-            for number in numbers
-            if (namespaces is None or objects[number][0] in namespaces)
-            and selector.matches(objects[number][1])
-        ]
+        matches = []
+        for scope in index_scopes(namespaces):
+            for number in self._candidates(scope, selector):
+                namespace, labels = self._objects[number]
+                if (namespaces is None or namespace in namespaces) and selector.matches(labels):
+                    matches.append(number)
         matches.sort()
         return matches
 
+    def _in_scope(self, scope: str | None) -> Sequence[int]:
+        return range(len(self._objects)) if scope is None else self._in_namespace.get(scope, ())
+
+    def _candidates(self, scope: str | None, selector: CompiledSelector) -> Iterable[int]:
+        """Return few objects of a namespace that include all its matches."""
+        shortest = [self._in_scope(scope)]
+        length = len(shortest[0])
+        for item in selector.requirements:
+            if length <= _FEW_CANDIDATES:
+                break
+            if (labels := _required_labels(item)) is not None:
+                postings = [self._listed(scope, key, value) for key, value in labels]
+                if (n_listed := sum(map(len, postings))) < length:
+                    shortest, length = postings, n_listed
+        return chain(*shortest)
+
     def _listed(self, scope: str | None, key: str, value: str | None) -> Sequence[int]:
         """Return the objects of a namespace that have a label."""
-        by_namespace, by_value = scope is not None, value is not None
-        if (postings := self._postings.get((key, by_namespace, by_value))) is None:
-            postings = self._postings[key, by_namespace, by_value] = defaultdict(list)
-            for number in self._with_key.get(key, ()):
-                namespace, labels = self._objects[number]
-                postings[namespace if by_namespace else None, labels[key] if by_value else None].append(
-                    number
-                )
-        return postings.get((scope, value), ())
+        if (by_key := self._by_key.get(scope)) is None:
+            by_key = self._by_key[scope] = defaultdict(list)
+            for number in self._in_scope(scope):
+                for each in self._objects[number][1]:
+                    by_key[each].append(number)
+        if value is None:
+            return by_key.get(key, ())
+        if (by_value := self._postings.get((scope, key))) is None:
+            by_value = self._postings[scope, key] = defaultdict(list)
+            for number in by_key.get(key, ()):
+                by_value[self._objects[number][1][key]].append(number)
+        return by_value.get(value, ())
 
 
 class SelectorIndex(Generic[T]):
@@ -110,6 +120,7 @@ class SelectorIndex(Generic[T]):
             [
                 (scope, item)
                 for namespaces, selector, _ in self._entries
+                if len(selector.requirements) > 1  # the others have no choice
                 for scope in index_scopes(namespaces)
                 for item in selector.requirements
             ]

@@ -29,6 +29,7 @@ SHARED_MODULES = {
     "devices.variables",
     "excess",
     "family",
+    "label_groups",
     "linear",
     "mobility",
     "node_limits",

@@ -21,7 +21,9 @@ def random_selector(random):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_both_indexes_find_exactly_the_matching_pairs(seed):
+@pytest.mark.parametrize("few_candidates", [0, 8])
+def test_both_indexes_find_exactly_the_matching_pairs(seed, few_candidates, monkeypatch):
+    monkeypatch.setattr("kubestow.models.kubernetes.label_index._FEW_CANDIDATES", few_candidates)
     random = Random(seed)
     objects = [
         (random.choice(NAMESPACES), {key: random.choice("xyz") for key in random.sample("abc", size % 4)})
