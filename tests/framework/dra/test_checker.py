@@ -403,3 +403,10 @@ def test_two_new_claims_cannot_share_exclusive_device():
     one = NewAllocation("default/c", claim("c").spec.devices, Allocation((result("g0"),), ON_A), "a")
     two = replace(one, key="default/d")
     assert list(faults(snapshot, [one, two])) == ["device gpu.example.com/a/g0: belongs to 2 claims"]
+
+
+def test_selector_is_evaluated_for_each_distinct_device():
+    two_of_model_a = claim("c", request("r", model("a"), count=2))
+    assert violations([SLICE], two_of_model_a, result("g0"), result("g1")) == [
+        "claim default/c: r has gpu.example.com/a/g1, which its selectors do not match"
+    ]
