@@ -19,7 +19,7 @@ from typing import Final
 from .knapsack_bounds import linear_bound, solve_lp, sort_by_efficiency
 from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
 from .knapsack_search import ROUNDING, branch_and_bound
-from .master import enter_column, random_below, update_block_cost, variable_price, wrap
+from .master import enter_column, price_on_all_types, random_below, update_block_cost, variable_price, wrap
 from .master_state import (
     BEST_LENGTH,
     NEW_COLUMNS,
@@ -118,7 +118,7 @@ def _solve_knapsack(
         return profit, 0.0
     n_candidates = _keep_candidates(m, n_candidates, bound - profit)
     mark_constrained(m, node_type, n_candidates)
-    n_candidates = drop_dominated(m, n_candidates, work)
+    n_candidates = drop_dominated(m, node_type, n_candidates, work)
     if not needs_bound:
         n_candidates = sample_items(m, n_candidates, _SAMPLE_SIZE << random_below(m, 3))
     skip_dominated = True
@@ -144,7 +144,7 @@ def _solve_knapsack(
 def _price_node(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:
     """Add a node type's best pattern if it beats `block_cost`, and update `block_cost` and `block_gap`."""
     add_fixed_to_rules(m, node_type, 1)
-    n_items, empty_cost = collect_items(m, node_type)
+    n_items, empty_cost = collect_items(m, node_type, needs_bound)
     known_profit = empty_cost - m.block_cost[node_type]  # of the cheapest known column
     m.scalars[BEST_LENGTH] = 0
     profit, gap = _solve_knapsack(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
@@ -157,24 +157,31 @@ def _price_node(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -
     m.block_cost[node_type] = empty_cost - (profit + gap) * (1 + 2 * ROUNDING) - m.tolerance
 
 
-def _price_pod(m: MasterArrays, variable: int, n_samples: int) -> None:
-    """Add a pending variable's column on the cheapest of some node types, if it lowers `block_cost`."""
-    n_types, best = len(m.capacity), NONE
+def _fits_alone(m: MasterArrays, variable: int, node_type: int) -> bool:
+    add_fixed_to_rules(m, node_type, 1)
+    copies = max_copies(m, variable, node_type)
+    add_fixed_to_rules(m, node_type, -1)
+    return copies > 0
+
+
+def _price_pod(m: MasterArrays, variable: int, needs_bound: bool) -> None:
+    """Add a pending variable's column on the cheapest node type, or of a sample, if it beats `block_cost`."""
+    n_types, best, n_compared = len(m.capacity), NONE, 0
     start = random_below(m, n_types)  # ties then go to different nodes
+    allowed, best_cost = m.allowed[m.region[variable]], m.block_cost[variable]
+    if needs_bound:
+        price_on_all_types(m, variable)
     for k in range(n_types):
         node_type = wrap(start + k, n_types)
-        if not m.allowed[m.region[variable], node_type]:
-            continue
-        m.scalars[WORK] += _WORK_PER_PRICE
-        cost = variable_price(m, variable, node_type)
-        if cost < m.block_cost[variable]:
-            add_fixed_to_rules(m, node_type, 1)
-            if max_copies(m, variable, node_type) > 0:
-                m.block_cost[variable], best = cost, node_type
-            add_fixed_to_rules(m, node_type, -1)
-        n_samples -= 1
-        if n_samples == 0:
+        if needs_bound or allowed[node_type]:  # a test of the cost first is easier for the CPU to predict
+            cost = m.type_cost[node_type] if needs_bound else variable_price(m, variable, node_type)
+            if cost < best_cost and allowed[node_type] and _fits_alone(m, variable, node_type):
+                best_cost, best = cost, node_type
+        n_compared += int(allowed[node_type])
+        if not needs_bound and n_compared == _SAMPLED_NODES:
             break
+    m.block_cost[variable] = best_cost
+    m.scalars[WORK] += _WORK_PER_PRICE * n_compared
     if best != NONE:
         _finish_column(m, variable, best, _append_entry(m, m.new_start[m.scalars[NEW_COLUMNS]], variable, 1))
 
@@ -187,7 +194,7 @@ def price_block(m: MasterArrays, block: int, work: int, needs_bound: bool) -> No
     if m.has_patterns:
         _price_node(m, block, work, needs_bound)
     else:
-        _price_pod(m, block, len(m.capacity) if needs_bound else _SAMPLED_NODES)
+        _price_pod(m, block, needs_bound)
 
 
 def improve_block(m: MasterArrays, block: int, work: int) -> None:

@@ -11,21 +11,31 @@ describes the arrays `m` and their columns.
 
 from __future__ import annotations
 
-from .master import random_below, variable_price
+from .master import coprime_stride, random_below, variable_price, wrap
 from .master_state import (
     BUNDLED,
     CAPACITY,
     CONSTRAINED,
     COPIES,
     FREE,
+    PATTERN_VARIABLE,
     PROFIT,
+    SAMPLE_SIZE,
     TAKEN,
     UNIT,
     VARIABLE,
     WORK,
     MasterArrays,
 )
-from .node_rules import UNAVAILABLE_PROFIT, add_to_rules, max_copies, needs_supporter
+from .node_rules import (
+    UNAVAILABLE_PROFIT,
+    add_to_rules,
+    has_breakable_rules_of,
+    mark_breakable_rules,
+    max_copies,
+    needs_supporter,
+)
+from .search_state import NONE
 
 
 def _write_item(m: MasterArrays, item: int, variable: int, node_type: int, copies: int, bundled: int) -> bool:
@@ -62,17 +72,50 @@ def _append_items(m: MasterArrays, count: int, variable: int, node_type: int) ->
     return count
 
 
-def collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
+def _consider(m: MasterArrays, n_variables: int, variable: int, node_type: int) -> int:
+    """Price a pending variable and list it in `order`, once, if it may use the node; return the length."""
+    is_new = m.upper[variable] > 0 and m.profit[variable] == UNAVAILABLE_PROFIT
+    if not (is_new and m.allowed[m.region[variable], node_type]):
+        return n_variables
+    m.profit[variable] = -variable_price(m, variable, node_type)
+    m.order[n_variables] = variable
+    return n_variables + 1
+
+
+def _consider_sample(m: MasterArrays, node_type: int) -> int:
+    """Consider random pending variables, those of the node's current patterns, and their supporters."""
+    n_variables = 0
+    variable, stride = random_below(m, m.n_pending), coprime_stride(m, m.n_pending)
+    for _ in range(m.scalars[SAMPLE_SIZE]):
+        variable = wrap(variable + stride, m.n_pending)
+        n_variables = _consider(m, n_variables, variable, node_type)
+    for column in range(m.block_start[node_type], m.block_start[node_type + 1]):
+        if m.weight[column] > 0:
+            for k in range(m.pattern_start[column], m.pattern_start[column + 1]):
+                if m.pattern[k, PATTERN_VARIABLE] < m.n_pending:
+                    n_variables = _consider(m, n_variables, m.pattern[k, PATTERN_VARIABLE], node_type)
+    for variable in m.order[:n_variables]:
+        if m.supporter[variable] != NONE:
+            n_variables = _consider(m, n_variables, m.supporter[variable], node_type)
+    return n_variables
+
+
+def collect_items(m: MasterArrays, node_type: int, needs_bound: bool) -> tuple[int, float]:
     """List the items with a profit; return their number, and the reduced cost of the empty pattern.
 
     The empty pattern evicts every victim. A victim's profit is thus the cost of the eviction that it saves by
-    staying, and a pending pod's profit is minus the cost of placing it.
+    staying, and a pending pod's profit is minus the cost of placing it. Only a bound needs all pending pods.
     """
     for variable in range(m.n_pending):
-        usable = m.upper[variable] > 0 and m.allowed[m.region[variable], node_type]
-        m.profit[variable] = -variable_price(m, variable, node_type) if usable else UNAVAILABLE_PROFIT
+        m.profit[variable] = UNAVAILABLE_PROFIT
+    n_variables, n_tested = 0, m.n_pending if needs_bound else min(m.scalars[SAMPLE_SIZE], m.n_pending)
+    if n_tested < m.n_pending:
+        n_variables = _consider_sample(m, node_type)
+    else:
+        for variable in range(m.n_pending):
+            n_variables = _consider(m, n_variables, variable, node_type)
     count = 0
-    for variable in range(m.n_pending):  # a second loop, since a bundle needs its supporter's profit
+    for variable in m.order[:n_variables]:  # a second loop, since a bundle needs its supporter's profit
         count = _append_items(m, count, variable, node_type)
     empty_cost = 0.0
     for k in range(m.victims.start[node_type], m.victims.start[node_type + 1]):
@@ -80,7 +123,7 @@ def collect_items(m: MasterArrays, node_type: int) -> tuple[int, float]:
         m.profit[victim] = variable_price(m, victim, node_type)
         empty_cost += m.profit[victim] * m.upper[victim]
         count = _append_items(m, count, victim, node_type)
-    m.scalars[WORK] += 3 * m.n_pending  # an estimate of the effort, in the units of the work limit
+    m.scalars[WORK] += 3 * n_tested  # an estimate of the effort, in the units of the work limit
     return count, empty_cost
 
 
@@ -116,30 +159,45 @@ def mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
     for item in m.order[:count]:
         rules_hold = add_item_to_rules(m, item, node_type, 0)  # adding no copy only tests them
         m.items[item, CONSTRAINED] = 0 if rules_hold else 1
+        mark_breakable_rules(m, m.items[item, VARIABLE])
     for item in m.order[:count]:
         add_item_to_rules(m, item, node_type, -m.items[item, COPIES])
 
 
 def _dominates(m: MasterArrays, other: int, item: int) -> bool:
-    """Whether `other` can replace `item` in any pattern: no less profit, no more demand, and no node rule."""
-    if m.item_values[other, PROFIT] < m.item_values[item, PROFIT] or m.items[other, CONSTRAINED]:
+    """Whether `other` can replace `item` in any pattern: no less profit, no more demand, no further rule."""
+    if m.item_values[other, PROFIT] < m.item_values[item, PROFIT]:
         return False
     no_larger = True
     for d in range(m.demand.shape[1]):
         no_larger &= m.item_demand[other, d] <= m.item_demand[item, d]
-    return bool(no_larger)
+    if not (no_larger and m.items[other, CONSTRAINED]):
+        return bool(no_larger)
+    is_one_pod = m.items[other, BUNDLED] == 0
+    return bool(is_one_pod and has_breakable_rules_of(m, m.items[item, VARIABLE], m.items[other, VARIABLE]))
 
 
-def _is_replaceable(m: MasterArrays, item: int, n_others: int) -> bool:
+def _excludes(m: MasterArrays, item: int, other: int, node_type: int) -> bool:
+    """Whether the node rules forbid an item beside all copies of another, as a common host port does."""
+    add_item_to_rules(m, item, node_type, 1)
+    rules_hold = add_item_to_rules(m, other, node_type, m.items[other, COPIES])
+    add_item_to_rules(m, other, node_type, -m.items[other, COPIES])
+    add_item_to_rules(m, item, node_type, -1)
+    return not rules_hold
+
+
+def _is_replaceable(m: MasterArrays, item: int, node_type: int, n_others: int) -> bool:
     """Whether every pattern with an item omits a better item that could take its place.
 
-    That is so if the item and all copies of the better ones exceed the node. Better items are more efficient,
-    so they are among the first `n_others` of `order`.
+    That is so if the item and all copies of the better ones exceed the node, or break a node rule. Better
+    items are more efficient, so they are among the first `n_others` of `order`.
     """
     for d in range(m.demand.shape[1]):
         m.by_dimension[FREE, d] = m.by_dimension[CAPACITY, d] - m.item_demand[item, d]
     for other in m.order[:n_others]:
         if _dominates(m, other, item):
+            if m.items[other, CONSTRAINED] and _excludes(m, item, other, node_type):
+                return True
             for d in range(m.demand.shape[1]):
                 m.by_dimension[FREE, d] -= m.item_demand[other, d] * m.items[other, COPIES]
                 if m.by_dimension[FREE, d] < 0:
@@ -147,7 +205,7 @@ def _is_replaceable(m: MasterArrays, item: int, n_others: int) -> bool:
     return False
 
 
-def drop_dominated(m: MasterArrays, count: int, work: int) -> int:
+def drop_dominated(m: MasterArrays, node_type: int, count: int, work: int) -> int:
     """Remove from `order` the items that a better one can always replace; return how many remain.
 
     Keeping n items takes about n * n comparisons. Once that exceeds `work`, the rest are kept untested.
@@ -157,7 +215,7 @@ def drop_dominated(m: MasterArrays, count: int, work: int) -> int:
         item = m.order[k]
         n_compared = n_retained if n_retained * n_retained <= work else 0
         m.scalars[WORK] += n_compared
-        if not _is_replaceable(m, item, n_compared):
+        if not _is_replaceable(m, item, node_type, n_compared):
             m.order[n_retained] = item
             n_retained += 1
     return n_retained

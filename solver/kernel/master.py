@@ -64,6 +64,24 @@ def variable_price(m: MasterArrays, variable: int, node_type: int) -> float:
     return total
 
 
+def price_on_all_types(m: MasterArrays, variable: int) -> None:
+    """Store `variable_price` for every node type in `type_cost`, term by term, which can be vectorised."""
+    n_types, type_key = len(m.type_cost), len(m.domain) - 1
+    for node_type in range(n_types):
+        m.type_cost[node_type] = 0.0
+    for term in range(m.terms.start[variable], m.terms.start[variable + 1]):
+        prices, coefficient = m.price[m.terms.values[term, FIRST_ROW] :], m.coefficients[term]
+        key = m.terms.values[term, TERM_KEY]
+        if key == type_key:  # a capacity, which has a row for each node type
+            for node_type in range(n_types):
+                m.type_cost[node_type] += prices[node_type] * coefficient
+        else:
+            for node_type in range(n_types):
+                domain = m.domain[key, node_type]
+                if domain >= 0:
+                    m.type_cost[node_type] += prices[domain] * coefficient
+
+
 def expand_columns(m: MasterArrays) -> None:
     """Compute the matrix entries of all columns from their patterns, omitting rows that are switched off."""
     end = 0
@@ -133,7 +151,7 @@ def _balance_block(m: MasterArrays, block: int) -> None:
         if m.weight[pivot] > 0:
             break
     pivot_cost, position = column_cost(m, pivot), pivot - first
-    stride = _stride(m, count) if count > _SMALL_BLOCK else 1
+    stride = coprime_stride(m, count) if count > _SMALL_BLOCK else 1
     for _ in range(1, count):
         position = wrap(position + stride, count)
         column = first + position
@@ -180,7 +198,7 @@ def add_activities(m: MasterArrays) -> None:
         _add_value(m, variable, value)
 
 
-def _stride(m: MasterArrays, count: int) -> int:
+def coprime_stride(m: MasterArrays, count: int) -> int:
     """Draw a step size that is coprime to `count`, so that it visits all of `count` positions."""
     while True:
         stride = 1 + random_below(m, count)
@@ -198,7 +216,7 @@ def sweep(m: MasterArrays, sweeps: int) -> None:
     length = 1 + count // _MAX_RUNS
     n_runs = (count + length - 1) // length
     for number in range(sweeps):
-        run, stride = random_below(m, n_runs), _stride(m, n_runs)
+        run, stride = random_below(m, n_runs), coprime_stride(m, n_runs)
         for _ in range(n_runs):
             run = wrap(run + stride, n_runs)
             for position in range(run * length, min((run + 1) * length, count)):

@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 if TYPE_CHECKING:
     from .tables import (
         BoolMatrix,
+        BoolVector,
         FloatMatrix,
         FloatVector,
         IndexVector,
@@ -40,7 +41,8 @@ WORK: Final = 1  # a deterministic measure of the effort so far; loops add estim
 NEW_COLUMNS: Final = 2  # the number of columns in the `new_*` arrays
 SEARCHES: Final = 3  # the number of the current knapsack search; older entries of `visited` are stale
 BEST_LENGTH: Final = 4  # the number of entries in `best_pattern`
-N_SCALARS: Final = 5
+SAMPLE_SIZE: Final = 5  # the pending variables that a knapsack draws, unless it needs a bound
+N_SCALARS: Final = 6
 
 # Columns of the small tables.
 FIRST_ROW, TERM_KEY = range(2)  # `terms`
@@ -144,6 +146,7 @@ class MasterArrays(NamedTuple):
     # Scratch space.
     scalars: IntVector
     row_scratch: FloatVector  # float[R], zero between calls
+    type_cost: FloatVector  # float[B]: one variable's reduced cost on each node type
     touched_rows: IntVector  # [R]: the rows at which `row_scratch` is not zero
 
     # Scratch space of the knapsack.
@@ -164,4 +167,5 @@ class MasterArrays(NamedTuple):
     visited: IntMatrix  # a hash table of the patterns searched so far, whose size is a power of two
     visited_profit: FloatVector  # the profit of each entry
     profit_table: FloatVector  # see `knapsack_bounds.fill_table`
+    is_rule_breakable: BoolVector  # bool[rules]: whether the items in `order` can break it
     rule_counts: IntMatrix  # [rules, 2]: the matching pods and the carriers on the node

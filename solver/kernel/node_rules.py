@@ -46,6 +46,27 @@ def add_to_rules(m: MasterArrays, variable: int, node_type: int, sign: int) -> b
     return bool(valid)
 
 
+def mark_breakable_rules(m: MasterArrays, variable: int) -> None:
+    """Set `is_rule_breakable` for a variable's ceilings. All pods that may use the node must be counted."""
+    for k in range(m.rules.start[variable], m.rules.start[variable + 1]):
+        rule = m.rules.values[k, RULE]
+        is_exceeded = m.rule_counts[rule, MATCHING] > m.rule_limit[rule]
+        m.is_rule_breakable[rule] = is_exceeded and m.rule_counts[rule, CARRIERS] > 0
+
+
+def has_breakable_rules_of(m: MasterArrays, variable: int, other: int) -> bool:
+    """Whether a variable matches and carries each breakable ceiling that another does."""
+    for k in range(m.rules.start[other], m.rules.start[other + 1]):
+        is_covered = not m.is_rule_breakable[m.rules.values[k, RULE]]
+        for j in range(m.rules.start[variable], m.rules.start[variable + 1]):
+            if m.rules.values[j, RULE] == m.rules.values[k, RULE]:
+                matches = m.rules.values[j, MATCHES] >= m.rules.values[k, MATCHES]
+                is_covered |= matches and m.rules.values[j, CARRIES] >= m.rules.values[k, CARRIES]
+        if not is_covered:
+            return False
+    return True
+
+
 def add_fixed_to_rules(m: MasterArrays, node_type: int, sign: int) -> None:
     """Add the pods that run on a node in every plan to its ceilings (1), or remove them (-1)."""
     for k in range(m.fixed_counts.start[node_type], m.fixed_counts.start[node_type + 1]):

@@ -117,6 +117,7 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         # Scratch space.
         scalars=scalars,
         row_scratch=np.zeros(n_rows),
+        type_cost=np.zeros(program.n_types),
         touched_rows=_integers(n_rows),
         profit=np.zeros(n_variables),
         items=_integers(max_items, layout.N_ITEM_COLUMNS),
@@ -135,5 +136,6 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         visited=_integers(n_slots, layout.N_VISIT_COLUMNS),
         visited_profit=np.zeros(n_slots),
         profit_table=np.zeros(2 * n_slots),
+        is_rule_breakable=np.zeros(len(program.rule_limit), dtype=np.bool_),
         rule_counts=_integers(len(program.rule_limit), 2),
     )

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
-from ..kernel.master_state import PATTERN_COUNT, PATTERN_VARIABLE
+from ..kernel.master_state import PATTERN_COUNT, PATTERN_VARIABLE, SAMPLE_SIZE
 from ..kernel.tables import group_by
 from .columns import Columns, distinct_pairs
 from .master import FEW_SWEEPS, MIN_VIOLATION_PRICE, Master, dot
@@ -33,8 +33,15 @@ _DUAL_GROWTH: Final = 1.2
 _DIVE_DUAL: Final = 3.0
 # A row's use may exceed an integer by this much, and still be rounded down to it.
 _USAGE_TOLERANCE: Final = 0.1
-# The sweeps before each pass of sequential pricing.
-_PASSES: Final = (30, 30)
+# The fewest and the most passes of sequential pricing in an iteration. They divide some sweeps among them,
+# but each gets a minimum.
+_PASS_RANGE: Final = (2, 10)
+_ITERATION_SWEEPS: Final = 60
+_MIN_PASS_SWEEPS: Final = 10
+# In a pass, each node type sees at least about this many pending variables, and each variable as many types.
+_MIN_SAMPLE: Final = 64
+# A sample of a larger share of the variables saves too little.
+_MAX_SAMPLED_SHARE: Final = 0.25
 # The penalty of the augmented Lagrangian in a dive.
 _DIVE_PENALTY: Final = 0.8
 
@@ -53,7 +60,24 @@ class PatternMaster(Master):
         return np.diff(self.program.nodes_by_type.start), self.patterns_of(placements, evictions)
 
     def _passes(self, deadline: Deadline) -> Iterator[int]:
-        return iter(_PASSES)
+        """Make more passes if samples make them cheap, since `price` must see all variables."""
+        min_passes, max_passes = _PASS_RANGE
+        n_passes = min(max(int(1 / self._sampled_share()), min_passes), max_passes)
+        for number in range(n_passes):
+            if number >= min_passes and deadline.expired:
+                return
+            yield max(_ITERATION_SWEEPS // n_passes, _MIN_PASS_SWEEPS)
+
+    def _sampled_share(self) -> float:
+        """Return the share of the pending variables that a node sees, such that a pass takes linear time."""
+        sizes = np.count_nonzero(self.upper[: self._n_pending]), np.count_nonzero(self.multiplicity)
+        share = _MIN_SAMPLE / max(int(min(sizes)), 1)
+        return share if share < _MAX_SAMPLED_SHARE else 1.0
+
+    def improve_columns(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
+        """Let each knapsack choose among a sample of the pending pods."""
+        self._arrays.scalars[SAMPLE_SIZE] = math.ceil(self._sampled_share() * self._n_pending)
+        super().improve_columns(effort, random, deadline)
 
     def patterns_of(self, placements: Ints, evictions: Ints) -> Columns:
         """Return the pattern of each node, from a plan's `Counts`."""

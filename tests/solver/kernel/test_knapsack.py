@@ -14,9 +14,12 @@ from support.builders.core import cluster, node, pod
 from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
+import kubestow as ks
 from kubestow.solver.kernel import relaxation
-from kubestow.solver.kernel.master import variable_price
-from kubestow.solver.kernel.master_state import NEW_COLUMNS
+from kubestow.solver.kernel.knapsack_items import collect_items
+from kubestow.solver.kernel.master import price_on_all_types, variable_price
+from kubestow.solver.kernel.master_state import NEW_COLUMNS, SAMPLE_SIZE, TERM_KEY, VARIABLE
+from kubestow.solver.node_relaxation.linear_master import LinearMaster
 from kubestow.solver.node_relaxation.pattern_master import PatternMaster
 from kubestow.solver.node_relaxation.program import build_program
 
@@ -128,6 +131,57 @@ def test_short_search_solves_a_knapsack_whose_profits_are_proportional_to_cpu(se
     bound, counts = price_only_node(master._arrays, ensure_compiled(relaxation), work=5000)  # noqa: SLF001
     assert sum(requests[variable] for variable in counts) == 4001
     assert bound == pytest.approx(-4000.5, abs=0.01)
+
+
+@pytest.mark.parametrize("seed", range(few_or_all(30, 600)))
+def test_dropping_dominated_pods_with_host_ports_keeps_the_best_pattern(seed, monkeypatch):
+    monkeypatch.setattr("kubestow.solver.kernel.knapsack._FIRST_SEARCH_WORK", 0)
+    random = Random(seed)
+    cpus = random.sample(range(10, 40), 11)
+    uses_port = np.array([[random.random() < 0.4 for _ in range(3)] for _ in cpus])
+    pods = [pod(f"p{k:02}").req(cpu=str(cpu)) for k, cpu in enumerate(cpus)]
+    for k, port in np.argwhere(uses_port).tolist():
+        pods[k] = pods[k].host_port(80 + port)
+    model = model_of(cluster(node("a", cpu="90"), *pods))
+    patterns = np.array(list(product((0, 1), repeat=len(pods))))
+    patterns = patterns[(patterns @ cpus <= 90) & (patterns @ uses_port <= 1).all(axis=1)]
+    for _ in range(10):
+        master, prices = master_for_evictions(model, seed), [random.uniform(1, 3) for _ in pods]
+        set_class_prices(master, prices)
+        bound, _ = price_only_node(master._arrays, relaxation.run_task, AMPLE_WORK)  # noqa: SLF001
+        assert (patterns @ prices).max() <= -bound <= (patterns @ prices).max() + 0.01
+
+
+def test_short_search_solves_a_knapsack_of_many_pods_that_share_few_ports():
+    pods = [pod(f"p{k:03}").req(cpu=f"{1000 + k}m").host_port(80 + k % 4) for k in range(120)]
+    master = master_for_evictions(model_of(cluster(node("a", cpu="16"), *pods)), seed=0)
+    set_class_prices(master, 1)
+    bound, counts = price_only_node(master._arrays, ensure_compiled(relaxation), work=5000)  # noqa: SLF001
+    assert (len(counts), bound) == (4, pytest.approx(-4, abs=0.01))
+
+
+@pytest.mark.parametrize("needs_bound, expected_items", [(False, 5), (True, 30)])
+def test_only_a_knapsack_without_a_bound_samples_the_pending_pods(needs_bound, expected_items):
+    pods = [pod(f"p{k:02}").req(cpu=f"{1000 + k}m") for k in range(30)]
+    master = master_for_evictions(model_of(cluster(node("a", cpu="16"), *pods)), seed=0)
+    master.solve_restricted(1)
+    set_class_prices(master, 1)
+    arrays = master._arrays  # noqa: SLF001
+    arrays.scalars[SAMPLE_SIZE] = 5
+    n_items, _ = collect_items(arrays, 0, needs_bound)
+    assert n_items == len(set(arrays.items[:n_items, VARIABLE])) == expected_items
+
+
+def test_prices_on_all_node_types_equal_those_on_each():
+    program = build_program(model_of(ks.generate("fleet", 1, nodes=12, shape="stateful").snapshot))
+    empty_plan = np.zeros((0, 2), dtype=np.int64), np.zeros(0, dtype=np.int64)
+    arrays = LinearMaster(program, [], relaxation.run_task, 0, empty_plan)._arrays  # noqa: SLF001
+    arrays.price[:] = np.random.default_rng(0).random(len(arrays.price))
+    assert len(set(arrays.terms.values[: arrays.terms.start[program.n_pending], TERM_KEY])) > 1
+    for variable in range(program.n_pending):
+        price_on_all_types(arrays, variable)
+        expected = [variable_price(arrays, variable, node_type) for node_type in range(program.n_types)]
+        assert arrays.type_cost.tolist() == expected
 
 
 def test_knapsack_without_a_scarce_resource_is_limited_by_its_rules(kernel, monkeypatch):
