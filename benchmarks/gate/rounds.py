@@ -78,6 +78,8 @@ ROUNDS: Final = (
     GateRound("fleet-saas", "fleet nodes=60 shape=saas", 10, quick=True),
     GateRound("fleet-batch", "fleet nodes=100 shape=batch", 10, quick=True),
     GateRound("fleet-stateful", "fleet nodes=100 shape=stateful", 10),
+    GateRound("fleet-saas-large", "fleet nodes=1000 shape=saas", 10),
+    GateRound("fleet-stateful-large", "fleet nodes=1000 shape=stateful", 10),
     GateRound("many-workloads", "planted nodes=100 pods_per_node=13 apps=100", quick=True),
     GateRound("many-requests", "planted nodes=50 pods_per_node=20 apps=700 requests=distinct", 10),
     GateRound(

@@ -17,7 +17,7 @@ replacement. The *journal*, which has a fixed length, lets a single step revert 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from .assignment import (
     can_move_alone,
@@ -49,6 +49,9 @@ from .search_state import (
     SearchArrays,
 )
 from .victims import reprieve, restore_victims_on_changed_nodes
+
+if TYPE_CHECKING:
+    from .tables import IntVector
 
 # The nodes that are compared for an insertion, and for a replacement.
 _INSERTION_NODES: Final = 64
@@ -131,6 +134,46 @@ def _raise_penalty(s: SearchArrays, node: int, d: int) -> None:
         s.scalars[N_PENALISED] += 1
 
 
+def _repair_step(s: SearchArrays, tier: int) -> None:
+    """Reduce one overload, or else raise its penalty."""
+    s.scalars[STEPS] += 1
+    node, d = _draw_overload(s)
+    if reduce_overload(s, node, d, tier):
+        reprieve(s, node)  # its victims may fit again
+    else:
+        _raise_penalty(s, node, d)
+
+
+def overfill(s: SearchArrays, items: IntVector, tier: int) -> int:
+    """Put absent items on the nodes that they overload least; return how many entered."""
+    n_placed = 0
+    for item in items:
+        node = least_overloaded_node(s, item) if is_absent(s, item) and can_move_alone(s, item) else NONE
+        if node != NONE:
+            limit_to_current_cost(s)
+            move(s, item, node, ANY_CARDS)
+            n_placed += int(commit_or_undo(s, within_limit(s, tier)))
+    return n_placed
+
+
+def relieve(s: SearchArrays, tier: int, extra_cost: int, steps: int) -> int:
+    """Reduce the overload for some steps, and keep the result; return the nodes that are still overloaded.
+
+    The cost of `tier` may rise by `extra_cost`. A gain in a higher tier does not lift that limit.
+    """
+    max_cost = s.cost[tier] + extra_cost
+    for _ in range(steps):
+        if s.scalars[N_OVERLOADED] == 0:
+            break
+        limit_to_current_cost(s)
+        s.cost_limit[tier] = max(s.cost[tier], max_cost)
+        _repair_step(s, tier)
+    clear_journal(s)
+    restore_victims_on_changed_nodes(s)
+    commit_or_undo(s, True)
+    return int(s.scalars[N_OVERLOADED])
+
+
 def repair(s: SearchArrays, tier: int, patience: int) -> bool:
     """Remove all overload within the limit on the cost; return whether that succeeded."""
     overload_at_last_gain = s.totals[TOTAL_OVERLOAD]
@@ -144,12 +187,7 @@ def repair(s: SearchArrays, tier: int, patience: int) -> bool:
             return within_limit(s, tier)
         if steps_without_gain >= patience or s.scalars[STEPS] >= last_step:
             return False
-        s.scalars[STEPS] += 1
-        node, d = _draw_overload(s)
-        if reduce_overload(s, node, d, tier):
-            reprieve(s, node)  # its victims may fit again
-        else:
-            _raise_penalty(s, node, d)
+        _repair_step(s, tier)
         steps_without_gain += 1
         if s.totals[TOTAL_OVERLOAD] < _GAIN_RATIO * overload_at_last_gain:
             overload_at_last_gain = s.totals[TOTAL_OVERLOAD]

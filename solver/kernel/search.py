@@ -28,7 +28,7 @@ from .items import gang_items, gang_of, is_absent, random_below, was_pending
 from .pod_placement import try_node
 from .preference_moves import count_costly, improve_preferences, perturb
 from .preferences import count_fixed_preferences
-from .repair import insert, repair, replace
+from .repair import insert, overfill, relieve, repair, replace
 from .search_state import (
     ANY_CARDS,
     CHAIN_NUMBER,
@@ -68,6 +68,8 @@ COUNT_FIXED_PREFERENCES: Final = 12  # count the pods that are no items in the p
 PREFER: Final = 13  # lower the cost of preferences, without raising that of any tier
 PERTURB: Final = 14  # leave a local minimum of that cost
 COUNT_COSTLY: Final = 15  # count the items that add much to it
+OVERFILL: Final = 16  # put items in regardless of capacity
+RELIEVE: Final = 17  # reduce the overload of many nodes, for some extra cost
 
 # Of every eight ejection chains, this many start from a placed pod on average.
 _RELOCATION_EIGHTHS: Final = 3
@@ -315,7 +317,7 @@ def _repair(s: SearchArrays, patience: int, extra_moves: int) -> int:
 
 
 def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: int, steps: int) -> int:
-    """Run a task. `steps` carries any `extra_moves`, and `tier` a preference's `min_weight`."""
+    """Run a task. `steps` may carry `extra_moves`, `patience` an `extra_cost`, and `tier` a `min_weight`."""
     if task == COUNT_FIXED:
         return _count_fixed_pods(s, items)
     if task == ASSIGN:
@@ -336,6 +338,10 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
         return _enforce_preemptors(s)
     if task == REPAIR:
         return _repair(s, patience, steps)
+    if task == OVERFILL:
+        return overfill(s, items, tier)
+    if task == RELIEVE:
+        return relieve(s, tier, patience, steps)
     if task == COUNT_FIXED_PREFERENCES:
         return count_fixed_preferences(s, items)
     if task == PREFER:

@@ -15,6 +15,7 @@ describes the state `s`, and `solver.kernel.search` the tasks that `Walk._run` s
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -22,7 +23,17 @@ import numpy as np
 
 from ..arrays.model import Assignment
 from ..kernel import search
-from ..kernel.search_state import HARD, KEEPS_LOWER_TIERS, N_CHANGES, NONE, STEPS, TARGET_CARDS, TARGET_NODE
+from ..kernel.search_state import (
+    HARD,
+    KEEPS_LOWER_TIERS,
+    N_CHANGES,
+    N_OVERLOADED,
+    NONE,
+    STEPS,
+    TARGET_CARDS,
+    TARGET_NODE,
+    TOTAL_OVERLOAD,
+)
 from ..work import STEP, charge
 from .state import copy_state
 
@@ -73,6 +84,11 @@ _MIN_SUCCESS_RATE: Final = 0.02
 _TIER_SHARE: Final = 0.8
 _REGAIN_SHARE: Final = 0.7
 _LOWER_TIER_SHARE: Final = 0.5
+# A repair removes all overload or none, so a hint that overloads more nodes than this is *relieved* first.
+_MAX_REPAIRED_NODES: Final = 50
+# A pass of that has these steps for each node, and may raise the cost by this share of the total overload.
+_RELIEF_STEPS_PER_NODE: Final = 2
+_RELIEF_RATE: Final = 0.05
 _NO_ITEMS: Final = np.zeros(0, dtype=np.int64)
 
 
@@ -236,29 +252,53 @@ class Walk:
         # need their capacity.
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], upper_items))
-        # 2. Undo or repair the changes that break a rule.
-        if not self._make_valid(np.append(lower_victims, upper_items)):
+        # 2. Undo or repair the changes that break a rule, those of the lowest tiers first.
+        changed = self._random.permutation(np.append(lower_victims, upper_items))
+        changed = changed[np.argsort(-self._items.first_tier[changed], kind="stable")]
+        placed_by_hint = upper_items[hint.nodes[upper_items] != NONE]
+        if s.scalars[N_OVERLOADED] > _MAX_REPAIRED_NODES:
+            self._repeat(search.UNDO_INVALID, changed)
+            self._relieve(placed_by_hint, costs_to_match, deadline.fraction(_REGAIN_SHARE))
+        if not self._make_valid(changed):
             return None
         # 3. Put back the lower victims that are evicted but not parked, if they still fit.
         self._fill(self._last_tier + 1, lower_victims[~s.parked[lower_victims]], deadline)
         # 4. Search until the first tiers have recovered the losses of step 2.
-        placed_by_hint = upper_items[hint.nodes[upper_items] != NONE]
         self._regain(placed_by_hint, tuple(costs_to_match), deadline.fraction(_REGAIN_SHARE))
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
         return self._rebuild(tier, hint, deadline.fraction(1 - _TIER_SHARE))
 
+    def _repeat(self, task: int, items: Ints, tier: int = 0) -> None:
+        """Run a task until it changes no item."""
+        while self._run(task, items, tier) > 0:
+            pass
+
+    def _relieve(self, hinted: Ints, costs_to_match: Sequence[int], deadline: Deadline) -> None:
+        """Place the `hinted` items regardless of capacity, and trade the overload for cost in the last tier.
+
+        The cost rises slowly, so that the repair gathers small overloads where one eviction removes them.
+        """
+        s, tier = self.state, len(costs_to_match)
+        self._set_prices(costs_to_match[:-1])
+        self._repeat(search.OVERFILL, hinted, tier)
+        n_nodes, extra_cost = int(s.scalars[N_OVERLOADED]), 0
+        steps = _RELIEF_STEPS_PER_NODE * n_nodes
+        while n_nodes and s.cost[tier] < costs_to_match[-1]:
+            n_nodes_before, cost_before = n_nodes, s.cost[tier]
+            n_nodes = self._run(search.RELIEVE, _NO_ITEMS, tier, extra_cost, steps)
+            if extra_cost and n_nodes >= n_nodes_before and s.cost[tier] <= cost_before:
+                return  # the rest needs a loss in a higher tier
+            extra_cost = n_nodes if deadline.expired else math.ceil(_RELIEF_RATE * s.totals[TOTAL_OVERLOAD])
+
     def _make_valid(self, items: Ints) -> bool:
-        """Undo changes of items that break a rule, the lowest tiers first; return whether all rules hold.
+        """Undo changes of items that break a rule, in the given order; return whether all rules hold.
 
         Placements that only overload a node are undone last, if a repair cannot remove the overload.
         """
         s = self.state
-        items = self._random.permutation(items)
-        items = items[np.argsort(-self._items.first_tier[items], kind="stable")]
         for task in (search.UNDO_INVALID, search.UNDO_OVERLOADING):
-            while self._run(task, items) > 0:
-                pass
+            self._repeat(task, items)
             if s.n_exceeded.any() and not s.cost[HARD]:
                 self._run(search.REPAIR, _NO_ITEMS, patience=_MATCHING_PATIENCE)
         return not (s.cost[HARD] or s.n_exceeded.any())

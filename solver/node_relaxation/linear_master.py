@@ -85,6 +85,27 @@ class LinearMaster(Master):
         super().solve_restricted(sweeps)
         self.columns.age[self.columns.pattern[:, PATTERN_VARIABLE] >= self.program.first_absent] = 0
 
+    def rounded(self) -> Ints:
+        """Return the solution in whole pods, as pairs (variable, node) that may overload nodes.
+
+        A class's columns are rounded by largest remainder, and the nodes of a type take their pods in turn.
+        """
+        program, columns = self.program, self.columns
+        fractions, whole = np.modf(np.maximum(columns.weight, 0))
+        n_missing = self.multiplicity - np.bincount(columns.block, whole, len(self.multiplicity))
+        order = np.lexsort((-fractions, columns.block))
+        blocks = columns.block[order]
+        whole[order] += np.arange(len(order)) - blocks.searchsorted(blocks) < n_missing[blocks]
+        is_placement = columns.pattern[:, PATTERN_VARIABLE] < self._n_pending
+        victims = np.arange(self._n_pending, program.first_auxiliary)
+        counts = np.append(whole * is_placement, self.free_values[victims].round()).astype(np.int64)
+        variables = np.append(columns.block, victims).repeat(counts)
+        types = np.append(columns.node_type, program.node_type[victims]).repeat(counts)
+        order = np.lexsort((variables, types))
+        first_node, nodes = program.nodes_by_type
+        turns = np.arange(len(order)) % np.diff(first_node)[types[order]]
+        return np.column_stack((variables[order], nodes[first_node[types[order]] + turns]))
+
     def capacity_prices(self, dimensions: int) -> FloatMatrix:
         """Return the dual values of the linear form's capacities, by node and array model dimension."""
         program = self.program

@@ -29,13 +29,14 @@ from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster
 from .program import build_program
-from .rounding import DiveResult, DiveStyle, counts_of, dive, from_counts, from_patterns
+from .rounding import DiveResult, DiveStyle, counts_of, dive, from_counts, from_pairs, from_patterns
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ortools.sat.python.cp_model import CpSolver
 
+    from ...framework.definitions.arrays import Ints
     from ..arrays.model import ArrayModel, Assignment
     from ..deadline import Deadline
     from ..kernel.compiler import Kernel
@@ -48,7 +49,7 @@ _Form = TypeVar("_Form", LinearMaster, PatternMaster)
 _PATIENCE: Final = 4
 # It also hands over once its distance is below this share of the plan's gap.
 _LINEAR_SHARE: Final = 0.03
-# It gets only `_PATIENCE` iterations if the pattern form has at most this share of all rows.
+# It gets only `_PATIENCE` iterations if at most this share of the class and capacity rows are of classes.
 _FEW_ROWS: Final = 0.1
 # The work on one knapsack in every iteration. To *refine* the bound is to search the unsolved knapsacks again
 # with more work, until that reaches the maximum.
@@ -76,6 +77,8 @@ _ITERATIONS_BEFORE_DIVE: Final = 12
 # The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
 _LAG: Final = 0.25
 _LAG_ITERATIONS: Final = 12
+# With fewer node types, local search is as quick as rounding the linear form.
+_MIN_ROUNDED_TYPES: Final = 500
 # The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
 # better solution, the same style is repeated.
 _DIVES: Final = (
@@ -109,6 +112,7 @@ class _TierSearch:
     estimate: float = -math.inf
     plateau: DiveResult | None = None  # a feasible result of the plan's cost, from which the next dive starts
     for_dives: PatternMaster | None = None  # a copy of the pattern form, once that can guide dives
+    rounded: Ints | None = None  # the linear form's solution in whole pods, once that is nearly optimal
 
     @property
     def master(self) -> Master:
@@ -215,6 +219,8 @@ class NodeRelaxation:
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
                     self._capacity_prices[len(given)] = prices
+                    if self.program.n_types >= _MIN_ROUNDED_TYPES:
+                        search.rounded = search.linear.rounded()
         return True
 
     def falls_short(self, given: Sequence[int], cost: int) -> bool:
@@ -231,6 +237,19 @@ class NodeRelaxation:
             return False
         master, bound = search.master, self.bound(given)
         return bool(search.dives) and master.objective + master.violation > bound + _LAG * (cost - bound)
+
+    def can_round(self, given: Sequence[int]) -> bool:
+        """Whether a tier's linear form has a new solution in which capacity is scarce."""
+        search = self._searches.get(len(given))
+        return search is not None and search.rounded is not None and search.linear.given == tuple(given)
+
+    def take_rounded(self, given: Sequence[int], plan: Assignment) -> Assignment | None:
+        """Return that solution as an assignment, once. Local search must remove its overload."""
+        search = self._searches[len(given)]
+        pairs, search.rounded = search.rounded, None
+        if pairs is None:  # another thread has just changed the costs above
+            return None
+        return from_pairs(self.model, self.program, search.linear.is_relevant, pairs, plan)
 
     def can_dive(self, given: Sequence[int]) -> bool:
         """Whether a tier's pattern form is solved well enough to guide a dive."""
@@ -315,7 +334,7 @@ class NodeRelaxation:
         """
         program = self.program
         is_futile = search.iterations > 0 and search.distance <= _LINEAR_SHARE * (cost - search.estimate)
-        has_few_classes = program.first_capacity_row <= _FEW_ROWS * len(program.limit)
+        has_few_classes = program.n_pending <= _FEW_ROWS * (len(program.limit) - program.first_class_row)
         idle = search.iterations if has_few_classes else search.idle
         return is_futile or idle >= _PATIENCE or self._has_converged(search)
 

@@ -199,13 +199,13 @@ def from_patterns(model: ArrayModel, master: PatternMaster, columns: Columns, ba
     # `pattern` has the pairs (variable, count) of all columns in order, `length[c]` of them for column c.
     variables, n_pods = columns.pattern.T
     pairs = np.column_stack((variables, nodes.repeat(columns.length)))
-    return _assignment(model, program, master.is_relevant, pairs.repeat(n_pods, axis=0), base)
+    return from_pairs(model, program, master.is_relevant, pairs.repeat(n_pods, axis=0), base)
 
 
 def from_counts(
     model: ArrayModel, program: Program, is_relevant: Bools, counts: Ints, base: Assignment
 ) -> Assignment:
-    """Return the assignment of `counts`, which are triples (variable, node type, count); see `_assignment`.
+    """Return the assignment of `counts`, which are triples (variable, node type, count); see `from_pairs`.
 
     Within a node type, pods go largest first to the first node that fits, or else to the least overloaded.
     """
@@ -227,10 +227,10 @@ def from_counts(
             node = nodes[np.maximum(overload, 1e-9).argmin()]  # all nodes that fit tie, so the first one wins
             free[node] -= share
             pairs.append((variable, node))
-    return _assignment(model, program, is_relevant, np.array(pairs, dtype=np.int64).reshape(-1, 2), base)
+    return from_pairs(model, program, is_relevant, np.array(pairs, dtype=np.int64).reshape(-1, 2), base)
 
 
-def _assignment(
+def from_pairs(
     model: ArrayModel, program: Program, is_relevant: Bools, rows: Ints, base: Assignment
 ) -> Assignment:
     """Build an assignment from `rows`, an array with a pair (variable, node) for each new pod and eviction.

@@ -14,7 +14,7 @@ from ...models.tiers import FALLBACK
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram
+from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
 
@@ -66,8 +66,9 @@ class LocalSearchMethod(Method):
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, or to search the first open tier now that this has dual values."""
         arrays, is_new = self._arrays, tier not in self._stalled and not any(self.state.gaps()[:tier])
-        if is_new and arrays.relaxation is not None:
-            return arrays.relaxation.has_first_bound(arrays.array_costs(self.state.costs[:tier]))
+        if is_new and (relaxation := arrays.relaxation) is not None:
+            given = arrays.array_costs(self.state.costs[:tier])
+            return relaxation.has_first_bound(given) and not relaxation.can_round(given)
         return not arrays.has_constructed
 
     def first_budget(self, tier: int) -> float:
@@ -112,6 +113,7 @@ class RelaxedRound(RelaxedProblem):
             integer_share = _SHARE_FOR_PREEMPTING_GANGS if problem.victims else _SHARE_FOR_GANGS
         return [
             ColumnGeneration(self, share=3.0, urgent=True),
+            Rounding(self, share=4.0),
             Dive(self, share=4.0),
             IntegerProgram(self, share=integer_share),
         ]

@@ -1,6 +1,6 @@
 """The search methods that use the node relaxation, for `solve` and the planners.
 
-`ColumnGeneration` raises bounds, and `Dive` rounds the fractional solution. `IntegerProgram`
+`ColumnGeneration` raises bounds. `Rounding` and `Dive` make its fractional solutions whole. `IntegerProgram`
 solves the *integer form*, the same program with integer variables. They reach the search
 through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
 
@@ -40,6 +40,11 @@ _DIVE_SHARE: Final = 0.7
 _ITERATION_SHARE: Final = 0.3
 # Bounds go first only while the time left exceeds this share of the time spent on them.
 _URGENT_UNTIL: Final = 0.25
+# The linear form spends all the slack of the tiers above, so it is rounded only if their gaps are at most
+# this share of the tier's own.
+_MAX_GAP_ABOVE: Final = 0.05
+# The time to repair a rounded solution, in sweeps of local search.
+_ROUNDING_SWEEPS: Final = 2
 
 
 class RelaxedMethod(Method):
@@ -121,6 +126,41 @@ class ColumnGeneration(RelaxedMethod):
         bound = relaxation.bound(given)
         self._add_bound(tier, given, bound, Source.NODE_RELAXATION)
         return can_improve and bound < cost
+
+
+class Rounding(RelaxedMethod):
+    """Round the linear form on all nodes at once. That is nearly optimal if pods are small."""
+
+    name = "rounding"
+
+    def __init__(self, problem: RelaxedProblem, share: float) -> None:
+        super().__init__(problem, share)
+        self._rounded: set[tuple[int, ...]] = set()  # the costs above the tier, in each turn so far
+
+    def applies(self, tier: int) -> bool:
+        """Whether the linear form is solved but not yet rounded, and the tiers above are nearly closed."""
+        if (relaxation := self._problem.relaxation(tier)) is None:
+            return False
+        given = self._problem.costs(tier)[:-1]
+        if given in self._rounded or not relaxation.can_round(given):
+            return False
+        gaps = self.state.gaps()
+        return sum(gaps[:tier]) <= _MAX_GAP_ABOVE * gaps[tier]
+
+    def is_urgent(self, tier: int) -> bool:
+        """Return True: its result replaces the work of local search on the tier."""
+        return True
+
+    def run(self, tier: int, deadline: Deadline) -> bool:
+        """Let local search repair the rounded solution. That cannot be resumed, so it may overrun."""
+        problem, state = self._problem, self.state
+        given = problem.costs(tier)[:-1]
+        self._rounded.add(given)
+        if hint := self._relaxation(tier).take_rounded(given, problem.assignment(tier)):
+            problem.adopt(
+                tier, hint, min(state.deadline, Deadline.after(_ROUNDING_SWEEPS * state.sweep_seconds))
+            )
+        return False
 
 
 class Dive(RelaxedMethod):
