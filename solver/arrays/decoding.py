@@ -103,22 +103,19 @@ def round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
     A pod's rank is its position among the matching pods of its domain, after those that already run there,
     summed over its constraints. Binding by rank keeps the domains level at every step.
     """
-    ranks = np.zeros(len(nodes), dtype=np.int64)
+    ranks, node_of = [0] * len(nodes), nodes.tolist()
+    first_victim = int(model.first_item[model.n_pod_classes])
     for counter in model.counters:
         if counter.rule is Rule.SPREAD and not counter.soft:
-            domains = model.keys.domains[counter.key]
-            items = np.array(model.items_of(counter.matching), int)
-            items = items[nodes[items] != OUT]
-            is_victim = model.item_class[items] >= model.n_pod_classes
-            counts = Counter(
-                domains[np.concatenate((counter.nodes_of_fixed_pods, nodes[items[is_victim]]))].tolist()
-            )
-            for item, domain in zip(
-                items[~is_victim], domains[nodes[items[~is_victim]]].tolist(), strict=True
-            ):
-                counts[domain] += 1
-                ranks[item] += counts[domain]
-    return ranks
+            domain_of = model.keys.domains[counter.key].item
+            items = [item for item in model.items_of(counter.matching) if node_of[item] != OUT]
+            victim_nodes = [node_of[item] for item in items if item >= first_victim]
+            counts = Counter(map(domain_of, counter.nodes_of_fixed_pods.tolist() + victim_nodes))
+            for item in items:
+                if item < first_victim:
+                    counts[domain := domain_of(node_of[item])] += 1
+                    ranks[item] += counts[domain]
+    return np.array(ranks, dtype=np.int64)
 
 
 def has_alternatives(problem: Problem, pod: int) -> bool:

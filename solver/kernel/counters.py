@@ -11,6 +11,8 @@ arrays `s` and their columns.
 
 from __future__ import annotations
 
+from typing import Final
+
 from .search_state import (
     AFFINITY,
     AT_MINIMUM,
@@ -23,12 +25,14 @@ from .search_state import (
     DOMAINS,
     EXCESS,
     FIRST_CELL,
+    HARD,
     KEY,
     LIMIT,
     MATCHES,
     MATCHING,
     MINIMUM,
     N_CELL_COLUMNS,
+    NO_KEY,
     NONE,
     OCCUPIED,
     PAIRS,
@@ -38,6 +42,8 @@ from .search_state import (
     TIER,
     SearchArrays,
 )
+
+_MAX_ZONES: Final = 8
 
 
 def find_cell(s: SearchArrays, counter: int, domain: int) -> int:
@@ -157,6 +163,38 @@ def is_counted_by(s: SearchArrays, cls: int, counter: int) -> bool:
     return False
 
 
+def blocks_domain(s: SearchArrays, link: int, domain: int) -> bool:
+    """Whether a counter's excess would grow if a pod entered a domain; `link` is in `counters_of_class`."""
+    counter = s.counters_of_class.values[link, COUNTER]
+    cell = find_cell(s, counter, domain)
+    matching, carriers = s.cells[cell, MATCHING], s.cells[cell, CARRIERS]
+    if s.counters[counter, RULE] == COLOCATION:  # all matching pods must share one domain
+        return bool(matching == 0 and s.counters[counter, OCCUPIED] > 0)
+    new_matching = matching + s.counters_of_class.values[link, MATCHES]
+    new_carriers = carriers + s.counters_of_class.values[link, CARRIES]
+    return excess_of(s, counter, new_matching, new_carriers) > excess_of(s, counter, matching, carriers)
+
+
+def blocked_zones(s: SearchArrays, cls: int) -> tuple[int, int]:
+    """Return a key with few domains, and as bits some that a hard constraint closes to a new pod of a class.
+
+    After a zone is lost, spread blocks thousands of pods everywhere. With this, a scan skips nodes cheaply.
+    """
+    for link in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
+        counter, zones = s.counters_of_class.values[link, COUNTER], 0
+        if s.counters[counter, TIER] == HARD and s.counters[counter, DOMAINS] <= _MAX_ZONES:
+            for domain in range(s.counters[counter, DOMAINS]):
+                zones |= int(blocks_domain(s, link, domain)) << (domain + 1)  # bit 0 is for no domain
+        if zones:
+            return int(s.counters[counter, KEY]), zones
+    return NO_KEY, 0
+
+
+def is_in_zones(s: SearchArrays, node: int, key: int, zones: int) -> bool:
+    """Whether a node is in one of the `blocked_zones`."""
+    return zones != 0 and bool((zones >> (s.domain[key, node] + 1)) & 1)
+
+
 def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving: int, tier: int) -> int:
     """Return a counter whose excess would grow if a pod of a class entered a node, or `NONE`.
 
@@ -170,16 +208,6 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
             continue
         if source != NONE and domain == s.domain[s.counters[counter, KEY], source]:
             continue
-        cell = find_cell(s, counter, domain)
-        matching, carriers = s.cells[cell, MATCHING], s.cells[cell, CARRIERS]
-        if s.counters[counter, RULE] == COLOCATION:  # all matching pods must share one domain
-            blocks = matching == 0 and s.counters[counter, OCCUPIED] > 0
-        else:
-            new_matching = matching + s.counters_of_class.values[k, MATCHES]
-            new_carriers = carriers + s.counters_of_class.values[k, CARRIES]
-            blocks = excess_of(s, counter, new_matching, new_carriers) > excess_of(
-                s, counter, matching, carriers
-            )
-        if blocks and (leaving == NONE or not is_counted_by(s, leaving, counter)):
+        if blocks_domain(s, k, domain) and (leaving == NONE or not is_counted_by(s, leaving, counter)):
             return int(counter)
     return NONE

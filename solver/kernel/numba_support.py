@@ -29,6 +29,7 @@ from numba.extending import (
 
 from ...framework.loops.types import SAMPLE_BY_TYPE
 from .assignment import fits, overload_change, passes_static_filters
+from .counters import blocks_domain, is_in_zones
 from .items import class_on, random_below
 from .master import column_cost, dual_value, row_of, variable_price
 from .master import random_below as master_random_below
@@ -41,7 +42,7 @@ from .tables import EMPTY_VALUE_BY_TYPE
 # Inlining these is worth its compile time.
 _INLINED: Final[frozenset[object]] = frozenset(
     {random_below, master_random_below, class_on, overload_change, fits, passes_static_filters, row_of}
-    | {column_cost, dual_value, variable_price}
+    | {column_cost, dual_value, variable_price, blocks_domain, is_in_zones}
 )
 
 

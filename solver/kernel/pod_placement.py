@@ -13,7 +13,7 @@ from __future__ import annotations
 from typing import Final
 
 from .assignment import can_move_alone, fits, move, passes_static_filters, undo
-from .counters import blocking_counter, is_counted_by
+from .counters import blocked_zones, blocking_counter, is_counted_by, is_in_zones
 from .items import (
     first_item,
     gang_of,
@@ -273,11 +273,14 @@ def best_fit(s: SearchArrays, item: int, node_list: int, tier: int) -> int:
     count = list_length(s, node_list)
     start = random_below(s, count)
     best, best_slack = NONE, FAILED
+    key, zones = blocked_zones(s, cls)
     n_compared = 0
     for k in range(count):
         node = listed_node(s, node_list, start + k)
         if (k + 1) % _NODES_PER_STEP == 0:
             s.scalars[STEPS] += 1
+        if best == NONE and is_in_zones(s, node, key, zones):
+            continue
         if not (fits(s, cls, node) and passes_static_filters(s, item, node)):
             continue
         slack = 0.0

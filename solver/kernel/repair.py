@@ -33,6 +33,7 @@ from .assignment import (
     undo_all,
     within_limit,
 )
+from .counters import blocked_zones, is_in_zones
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
 from .repair_moves import draw_target, reduce_overload
 from .search_state import (
@@ -80,6 +81,7 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
     start = random_below(s, count)
     best, best_change = NONE, 1e300
     n_compared = 0
+    key, zones = blocked_zones(s, s.class_when_moved[item])
     for k in range(count):
         node = listed_node(s, node_list, start + k)
         if (k + 1) % _NODES_PER_STEP == 0:
@@ -87,6 +89,8 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
         if not passes_static_filters(s, item, node):
             continue
         n_compared += 1
+        if best == NONE and node != s.initial_node[item] and is_in_zones(s, node, key, zones):
+            continue
         change = overload_change(s, node, class_on(s, item, node), NONE)
         if change < best_change and passes_filters(s, item, node, NONE):
             best, best_change = node, change
