@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from functools import cache, partial
+from itertools import compress
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from ...encoders.eviction import violable_budgets
@@ -39,7 +40,7 @@ _LevelOf: TypeAlias = "Callable[[int, int | None], int | None]"
 """Gives an eviction's level from the victim's priority, and from its guard if it violates a PDB."""
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Allowance:
     """A limit on the evictions among some victim classes, and the cost of each eviction beyond it."""
 
@@ -122,15 +123,14 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
     violation: dict[int, Cost] = {}
     budgets = []
     for budget, victims in with_checkpoints(violable_budgets(problem)):
-        for v in victims:
-            if cost := violation_cost(v.priority, v.min_priority_to_violate_pdb):
-                violation[offset + v.index] = cost
         classes = [offset + v.index for v in victims]
+        costs = [violation_cost(v.priority, v.min_priority_to_violate_pdb) for v in victims]
+        violation.update(compress(zip(classes, costs, strict=True), costs))
         # Local search must not exceed this PDB if violations are limited, or if some victim may not violate.
-        hard = limits.violations is not None or not all(k in violation for k in classes)
+        hard = limits.violations is not None or not all(costs)
         # The search does not know which victim violates, so it assumes the most expensive one. That is the
         # `min`: a cost starts with its tier's position, and a lower position is a more important tier.
-        excess_cost = _FORBIDDEN_COST if hard else min(violation[k] for k in classes)
+        excess_cost = _FORBIDDEN_COST if hard else min(costs)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
     eviction_limits = []
     if limits.evictions is not None:

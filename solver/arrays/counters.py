@@ -220,7 +220,8 @@ class _CounterBuilder:
             key = self._key(term.topology_key)
             if repelled and (term in victims or term in fixed):
                 yield self._avoiding_running_carriers(key, repelled, victims[term], fixed.get(term, ()))
-            carriers = pending.get(term, ())
+            if not (carriers := pending.get(term)):
+                continue
             # It holds in every order of binding only if all pods on both sides are checked by the filter.
             necessary = len(repelled) == len(matched.classes) and filtered.issuperset(carriers)
             yield from self._avoiding_matching_pods(term, carriers, matched, necessary=necessary)

@@ -203,12 +203,12 @@ def _occupancy(
             [total] = (
                 c for name, c in capacities(device.spec, device.id.driver).items() if capacity in ("", name)
             )
-            position[device.identity], free[node, bit] = (node, bit), _simplest(total.value)
+            position[device.id], free[node, bit] = (node, bit), _simplest(total.value)
     victim_of, pods = problem.victim_of, problem.cluster.pods
     released: dict[tuple[int, int], Fraction | int] = {}
     for key, allocation in with_checkpoints(devices.claims.allocations.items()):
         for result in allocation.results:
-            node, bit = position.get(devices.index.inventory.identify(result.id), (-1, -1))
+            node, bit = position.get(result.id, (-1, -1))
             if node < 0:  # the device is not a card
                 continue
             consumers = devices.claims.reserved.get(key, ())

@@ -89,7 +89,6 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
     ReplayFailure
         For a step that names a pod or node the cluster does not have.
     """
-    claims = claim_keys(cluster)
     moves: list[Move] = []
     for number, step in enumerate(plan.steps):
         bind, node_name, mark, leave, claim = fields = _STEP_FIELDS(vars(step))
@@ -97,7 +96,7 @@ def moves_of(cluster: Cluster, plan: Plan) -> list[Move]:
         if len(fields) - fields.count(None) != expected_fields:
             raise ReplayFailure(f"the plan fails its replay: step {number} must specify exactly one action")
         if claim is not None:
-            if claim not in claims:
+            if claim not in (claims := claim_keys(cluster)):
                 raise ReplayFailure(f"the plan fails its replay: step {number} names an unknown claim")
             moves.append(Deallocate(claims.index(claim)))
             continue
