@@ -23,7 +23,6 @@ from ...framework.definitions import names
 from ...framework.index.ports import HostPort, conflict
 from ...framework.rules.affinity import (
     existing_term_matches,
-    incoming_term_matches,
     matches_all,
     required_affinity,
     required_anti_affinity,
@@ -158,7 +157,7 @@ class _CounterBuilder:
         self._problem, self._cluster, self._keys = problem, problem.cluster, keys
         self._label_keys: dict[str, int] = {}
         self._class_pods = np.array([c.pods[0] for c in problem.classes], dtype=np.int64)
-        self._fixed_pods = np.array(problem.fixed_pods, dtype=np.int64)
+        self._fixed_pods = problem.fixed_pod_array
 
     def _pods_with(self, field: Callable[[PodInfo], object]) -> _Pods:
         """Return the pods that have something which all pods of a count class share."""
@@ -181,7 +180,7 @@ class _CounterBuilder:
         first_victim = len(self._problem.classes)
         return [c.index for c in classes] + [first_victim + v.index for v in victims]
 
-    def _select(self, matches: Callable[[int], bool], term: AffinityTerm) -> Matching:
+    def _select(self, matches: Callable[[int], bool] | None, term: AffinityTerm) -> Matching:
         return self._problem.select_by_labels(matches, among=term.selector, namespaces=term.namespaces)
 
     def _classes_checked_by(self, plugin: str) -> set[int]:
@@ -209,7 +208,7 @@ class _CounterBuilder:
             for term in required_anti_affinity(cluster, pod):
                 fixed[term].append(cluster.pods[pod].initial_node)
         for term in (term for term in {**pending, **victims, **fixed} if term.selector is not None):
-            matched = self._select(partial(incoming_term_matches, cluster, term), term)
+            matched = self._select(None, term)
             # kube-scheduler resolves a namespace selector differently in the term of a running pod.
             repelled = [
                 c.index

@@ -158,16 +158,15 @@ def _bind(
 ) -> str:
     """Apply a binding and add its chosen claims to `claim_nodes`, or else return why it is invalid."""
     pod, node = move.pod, move.node
-    key = cluster.pods[pod].key
-    if pod not in pending or state.node_of[pod] >= 0:
-        return f"binds {key}, which is not pending"
+    if pod not in pending or state.node_of.item(pod) >= 0:
+        return f"binds {cluster.pods[pod].key}, which is not pending"
     status = framework_for(cluster, pod).filter_node(state, pod, node)
     if not status.ok:
-        return f"binds {key} to {cluster.node_names[node]}: {status.plugin}: {status.message}"
+        return f"{_describe(cluster, move)}: {status.plugin}: {status.message}"
     # This is empty unless the pod needs devices.
     unallocated = () if state.claims is None else unallocated_claims(cluster, state, pod)
     if unallocated and (refused := device_rejection(cluster, state, pod, node, chosen)):
-        return f"binds {key} to {cluster.node_names[node]} with {refused}"
+        return f"{_describe(cluster, move)} with {refused}"
     apply_move(cluster, state, move, chosen)
     if unallocated and state.claims is not None:
         allocated = state.claims.allocations
@@ -175,16 +174,20 @@ def _bind(
     return ""
 
 
+def _describe(cluster: Cluster, move: Bind) -> str:
+    return f"binds {cluster.pods[move.pod].key} to {cluster.node_names[move.node]}"
+
+
 def _removal_error(cluster: Cluster, state: State, move: Mark | Leave | Deallocate) -> str:
     """Return why a step is invalid in a state, or an empty string if it is valid."""
     if isinstance(move, Deallocate):
         return _deallocation_error(state, claim_keys(cluster)[move.claim])
-    key = cluster.pods[move.pod].key
-    if state.node_of[move.pod] < 0:
-        return f"moves {key}, which is not running"
+    info, is_terminating = cluster.pods[move.pod], state.terminating.item(move.pod)
+    if state.node_of.item(move.pod) < 0:
+        return f"moves {info.key}, which is not running"
     if isinstance(move, Mark):
-        return f"marks {key}, which is already terminating" if state.terminating[move.pod] else ""
-    return "" if state.terminating[move.pod] else f"removes {key} before it is marked"
+        return f"marks {info.key}, which is already terminating" if is_terminating else ""
+    return "" if is_terminating else f"removes {info.key} before it is marked"
 
 
 def _deallocation_error(state: State, claim: str) -> str:
@@ -228,18 +231,16 @@ def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocatio
 
 def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> Iterator[str]:
     """Yield an error for each list in the plan document that does not follow from its steps."""
-    keys, names = [p.key for p in cluster.pods], cluster.node_names
+    pods, names = cluster.pods, cluster.node_names
     listed = len(plan.bindings) + len(plan.nominations)
-    placed = {keys[i]: names[n] for i, n in outcome.placed.items()}
-    stated_nodes = plan.placed()
-    if stated_nodes != placed or listed != len(placed):
+    placed = {pods[i].key: names[n] for i, n in outcome.placed.items()}
+    if plan.placed() != placed or listed != len(placed):
         yield "bindings and nominations do not match the steps"
-    evicted = {keys[v] for v in outcome.victims if not cluster.pods[v].terminating}
+    evicted = {pods[v].key for v in outcome.victims if not cluster.pods[v].terminating}
     if {e.pod for e in plan.evictions} != evicted or len(plan.evictions) != len(evicted):
         yield "evictions do not match the steps"
-    unscheduled = {
-        keys[i] for i in (*cluster.pending, *cluster.gated, *cluster.untried)
-    } - stated_nodes.keys()
+    unbound_in_input = *cluster.pending, *cluster.gated, *cluster.untried
+    unscheduled = {pods[i].key for i in unbound_in_input if i not in outcome.placed}
     if {u.pod for u in plan.unschedulable} != unscheduled:
         yield "unschedulable does not match the pods left pending"
     domains = {
@@ -252,7 +253,7 @@ def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> 
     ]
     if sorted(stated) != sorted(domains):
         yield "placements do not match the domains of the groups that gained members"
-    allocations = new_allocations(State.initial(cluster), end)
+    allocations = {} if end.claims is None else new_allocations(State.initial(cluster), end)
     if plan.allocations != allocation_documents(allocations):
         yield "allocations do not match the steps"
     if plan.scheduler == "optimal" and plan.stats.admissible:
@@ -271,14 +272,16 @@ def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> 
 
 def _role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]:
     """Yield an error for each nomination or preemptor that does not follow from the steps."""
-    keys, names = [p.key for p in cluster.pods], cluster.node_names
+    pods, names = cluster.pods, cluster.node_names
     initial = State.initial(cluster)
     derived = derived_roles(cluster, outcome)
-    nominations = {keys[i]: tuple(keys[v] for v in victims) for i, victims in derived.nominations.items()}
+    nominations = {
+        pods[i].key: tuple(pods[v].key for v in victims) for i, victims in derived.nominations.items()
+    }
     if {n.pod: n.victims for n in plan.nominations} != nominations:
         yield "nominations do not match the steps"
     evictions = {
-        keys[v]: (names[initial.node_of[v]], None if p is None else keys[p])
+        pods[v].key: (names[initial.node_of[v]], None if p is None else pods[p].key)
         for v, p in derived.victims.items()
         if not cluster.pods[v].terminating
     }
