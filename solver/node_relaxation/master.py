@@ -20,7 +20,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 import numpy as np
 
-from ..deadline import NEVER, Deadline
+from ..deadline import NEVER, Deadline, peek_clock
 from ..kernel import relaxation as tasks
 from ..kernel.master_state import NEW_COLUMNS, PATTERN_VARIABLE, WORK
 from ..work import OPERATION, ROUND, charge
@@ -47,6 +47,8 @@ _CLOSED_ROW_DUAL: Final = 4
 FEW_SWEEPS: Final = 12
 # The most sweeps whose mean dual values give a bound.
 _BOUNDING_SWEEPS: Final = 30
+# The share of the time in which optional passes start. Without time left for `price`, they give no bound.
+_PASSES_SHARE: Final = 0.55
 # Above the relative error of a sum of some thousand floats; longer sums use `math.fsum`.
 _ROUNDING: Final = 1e-12
 # A row without a dual value still has this weight in `violation`, for one typical coefficient of excess.
@@ -184,8 +186,8 @@ class Master(ABC):
 
     def approach_optimum(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
         """Alternate sweeps and sequential pricing, and end with dual values that suit `price`."""
-        sweeps = 0
-        for sweeps in self._passes(deadline):
+        sweeps, now = 0, peek_clock()
+        for sweeps in self._passes(Deadline(now + _PASSES_SHARE * (deadline.at - now))):
             self.solve_restricted(sweeps)
             self.improve_columns(effort, random, deadline)
         self.solve_restricted(min(3 * sweeps, _BOUNDING_SWEEPS))

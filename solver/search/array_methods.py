@@ -112,8 +112,8 @@ class RelaxedRound(RelaxedProblem):
         if any(group.is_constrained or group.evicted_together for group in groups(problem.cluster)):
             integer_share = _SHARE_FOR_PREEMPTING_GANGS if problem.victims else _SHARE_FOR_GANGS
         return [
-            ColumnGeneration(self, share=3.0, urgent=True),
             Rounding(self, share=4.0),
+            ColumnGeneration(self, share=3.0, urgent=True),
             Dive(self, share=4.0),
             IntegerProgram(self, share=integer_share),
         ]

@@ -36,7 +36,8 @@ _SHORTEST_TURN: Final = 0.3
 # otherwise, which gives it only the turns of a thread that would be idle.
 _LOOK_AHEAD_WEIGHT: Final = 0.15
 _IDLE_WEIGHT: Final = 1e-3
-# In this last share of the time limit, urgent turns that look ahead no longer wait for the focus.
+# In this last share of the time limit, urgent turns that look ahead no longer wait for the focus, unless
+# greedy still has a core.
 _LAST_SHARE: Final = 1 / 3
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
@@ -261,6 +262,7 @@ class _Scheduler:
         weight = (_LOOK_AHEAD_WEIGHT if method.looks_ahead else _IDLE_WEIGHT) ** min(distance, 50)
         weight *= success_rate([self._accounts[method, k] for k in range(tier)])  # tiers tend to be alike
         is_early = self._state.deadline.remaining > _LAST_SHARE * self._state.options.time_limit
+        is_early = is_early or self._state.is_core_lent()
         is_urgent = is_main and not (distance and method.looks_ahead and is_early) and method.is_urgent(tier)
         # A method that is not concurrent stops all threads, and one that is running uses some already.
         n_running = sum(turn.method is method and turn.tier == tier for turn in self._running)

@@ -114,8 +114,8 @@ class RoundSearch:
             return not (state.is_large and (arrays.is_searching_tier(tier=0) or self._local.applies(tier=0)))
 
         construction = Construction(state, is_needed=needs_construction)
-        columns, *on_columns = RelaxedRound(state, arrays).methods()
-        on_arrays = [self._local, columns, GroupDomains(state), *on_columns]
+        rounding, columns, *on_columns = RelaxedRound(state, arrays).methods()
+        on_arrays = [self._local, rounding, columns, GroupDomains(state), *on_columns]
         if custom_tiers(state.problem.cluster):
             on_arrays += [Regrouping(state), *LinearTiers(state).methods()]
 

@@ -252,18 +252,25 @@ def test_time_that_runs_out_between_turns_ends_the_search():
     assert FakeSearch(5, 0, 0).run(Undecided).turns == []
 
 
+class FirstBound(Idle):
+    name, looks_ahead, time_weight = "bound", True, 1e-9
+
+    def is_urgent(self, tier):
+        return not any(turn[1:3] == (self.name, tier) for turn in self.state.turns)
+
+
 def test_every_open_tier_gets_its_first_bound_before_the_time_ends():
-    class FirstBound(Idle):
-        name, looks_ahead, time_weight = "bound", True, 1e-9
-
-        def is_urgent(self, tier):
-            return not any(turn[1:3] == (self.name, tier) for turn in self.state.turns)
-
     search = FakeSearch(500, 500, 500)
     search.now = 0.7 * LIMIT
     assert [turn[1:3] for turn in search.run(Gaining, FirstBound).turns[:3]] == [
         ("bound", k) for k in range(3)
     ]
+
+
+def test_highest_tier_goes_before_lower_bounds_while_greedy_has_a_core():
+    search = FakeSearch(500, 500, 500)
+    search.now, search.is_core_lent = 0.7 * LIMIT, lambda: True
+    assert [turn[1:3] for turn in search.run(Gaining, FirstBound).turns[:2]] == [("bound", 0), ("gaining", 0)]
 
 
 def test_progress_shows_only_the_highest_open_tier():
