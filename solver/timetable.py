@@ -36,6 +36,8 @@ OUTPUT_PER_INDEXING: Final = 2.5
 # The times in which the caller explains the plan, and prints one plan, as shares of that for output.
 _EXPLAINING_SHARE: Final = 0.3
 _PRINTING_SHARE: Final = 0.25
+# The same for receiving greedy's plan, finding its root causes and comparing it.
+_COMPARING_SHARE: Final = 0.75
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
 
@@ -108,10 +110,12 @@ class Timetable:
         return can_fork and self.output_seconds >= _OVERLAP_SECONDS
 
     def end_of_run(self, value: ObjectiveVector | None = None) -> Deadline:
-        """Return when a plan must be complete. The caller follows up only on one that violates a PDB."""
+        """Return when a plan must be complete. The caller may compare it, or follow up on a violation."""
         limit = self.options.time_limit
         violates = value is None or any(t.value for t in value.tiers if t.name.startswith("violations"))
         factor = self.follow_up_factor if violates else 0.0
+        if self.n_printed_plans > 1:
+            factor += _COMPARING_SHARE
         return Deadline(self.start + limit - min(factor * self.output_seconds, _MAX_OPTIONAL_SHARE * limit))
 
     def end_of_bounds(self, value: ObjectiveVector | None) -> Deadline:

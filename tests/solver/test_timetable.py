@@ -18,9 +18,9 @@ def test_caller_gets_limited_time_after_a_plan_with_violations(violations, outpu
     assert timetable.end_of_search(0, value).at - timetable.start < end - output_seconds
 
 
-def test_final_bounds_leave_time_to_print_each_plan():
+def test_final_bounds_leave_time_to_print_and_compare_the_plans():
     timetable = Timetable(SolveOptions(time_limit=60), lambda: 1, lambda: 8)
     assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(58)
     timetable.n_printed_plans = 2
-    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(56)
+    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(50)
     assert timetable.end_of_bounds(None) < timetable.end_of_waiting(None)
