@@ -123,10 +123,13 @@ class ProgressReport(Listener):
     def _line(self, start: float) -> Text:
         progress, updated = self._latest
         now = time.monotonic()
-        background = "".join(
-            f" ({work})" for work, is_running in BACKGROUND_WORK.copy().items() if is_running()
-        )
+        background = "".join(f" ({remark})" for remark in current_remarks())
         return Text(describe(progress, now - start, now - updated) + background)
+
+
+def current_remarks() -> list[str]:
+    """Return the remarks that belong to no step, such as a warning that the time limit is too short."""
+    return [work for work, is_running in BACKGROUND_WORK.copy().items() if is_running()]
 
 
 def describe(progress: Progress | Step | None, seconds: float, age: float = 0.0) -> str:

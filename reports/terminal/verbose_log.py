@@ -10,7 +10,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.plan import Plan
 from ...models.snapshot import Snapshot
 from ...solver.options import Progress
-from .progress import Listener, Step, describe
+from .progress import Listener, Step, current_remarks, describe
 from .text import count
 
 _LOG_INTERVAL: Final = 1.0
@@ -44,7 +44,7 @@ def describe_solve(plan: Plan) -> str:
 
 
 class VerboseLogger(Listener):
-    """Logs each phase once, and changes of each tier's incumbent and bound.
+    """Logs each phase and remark once, and changes of each tier's incumbent and bound.
 
     Parameters
     ----------
@@ -60,9 +60,11 @@ class VerboseLogger(Listener):
         # An update that came too soon to be logged. It is written if it turns out to be its tier's last.
         self._deferred_line = ""
         self._phase = ""
+        self._logged_remarks: set[str] = set()
 
     def __call__(self, progress: Progress) -> None:
         """Record the progress of the search."""
+        self._log_new_remarks()
         now = time.monotonic()
         state = (progress.tier, progress.incumbent, progress.bound)
         same_tier = self._last_logged is not None and self._last_logged[0] == progress.tier
@@ -78,6 +80,12 @@ class VerboseLogger(Listener):
         self._deferred_line = ""
         self._write(describe(progress, now - self._start))
 
+    def _log_new_remarks(self) -> None:
+        for remark in current_remarks():
+            if remark not in self._logged_remarks:
+                self._logged_remarks.add(remark)
+                self._write(f"{time.monotonic() - self._start:.0f} s  {remark}")
+
     def flush(self) -> None:
         """Write the update that was held back, if any; call this when the search has ended."""
         if self._deferred_line:
@@ -86,6 +94,7 @@ class VerboseLogger(Listener):
 
     def watch(self, phase: str, done: int = 0, total: int = 0) -> None:
         """Record that a step has begun."""
+        self._log_new_remarks()
         if phase != self._phase:
             self.flush()
             self._phase = phase

@@ -7,6 +7,7 @@ import pytest
 
 from kubestow.models.progress import URGENT_REMARK
 from kubestow.reports.terminal.progress import PLAIN_PACE, TERMINAL_PACE, ProgressReport, Step, describe
+from kubestow.reports.terminal.verbose_log import VerboseLogger
 from kubestow.solver.lateness import ShortLimitNotice
 from kubestow.solver.options import Progress
 
@@ -103,6 +104,18 @@ def test_short_time_limit_is_announced_before_the_first_plain_line():
     finally:
         notice.close()
     assert not URGENT_REMARK.is_set()
+
+
+def test_verbose_log_announces_a_short_time_limit_once():
+    lines, notice = [], ShortLimitNotice()
+    logger = VerboseLogger(lines.append)
+    notice.show(20)
+    try:
+        logger.watch("greedy: pods")
+        logger(UPDATE)
+    finally:
+        notice.close()
+    assert sum("--time-limit 40 would do" in line for line in lines) == 1
 
 
 def test_terminal_receives_progress(monkeypatch):
