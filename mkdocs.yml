@@ -109,6 +109,7 @@ nav:
       - reference/support.md
       - reference/plugins.md
       - reference/groups.md
+      - reference/batch-systems.md
       - reference/dra.md
       - reference/queue.md
       - reference/deviations.md
