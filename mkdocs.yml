@@ -99,6 +99,7 @@ nav:
       - reference/python.md
       - reference/plugin-inputs.md
       - reference/workload-kind-fields.md
+      - reference/study-format.md
       - reference/scenario-format.md
       - reference/measures.md
       - reference/formats.md
