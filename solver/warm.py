@@ -4,7 +4,7 @@ Successive rounds of a simulation, and variants of one instance, share most obje
 
 - *The index entries* of unchanged pods, through the `like` argument of `build_cluster`.
 - *The plan*, whose pods and nodes are matched by name. The search keeps the steps that pass the filters,
-  completes them (`search.construction`) and treats the result like any other candidate.
+  completes them (`search.repair`) and treats the result like any other candidate.
 
 Source: docs/algorithms.md.
 """

@@ -22,12 +22,12 @@ from ..record import Record
 from .array_methods import LocalSearchMethod, RelaxedRound
 from .array_search import ArraySearch
 from .audit import Audit
-from .construction import repair
 from .custom_tiers import LinearTiers, Regrouping, linear_costs
 from .exact import LinearRelaxation, Neighbourhoods, WholeModel
 from .group_domains import GroupDomains
 from .missing_pods import MissingPods
 from .params import SearchParams, default_params
+from .repair import repair
 from .result import RoundResult
 from .scheduler import Method, schedule
 from .scores import PreferenceMoves

@@ -18,7 +18,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import end_state, evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
-from kubestow.solver.search.construction import admissible_part
+from kubestow.solver.search.repair import admissible_part
 
 ROUNDS = {
     "resource requests only": lambda: snapshot_of(packing(8, 4, priorities=2, utilisation=1.0, seed=3)),
