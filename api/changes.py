@@ -444,11 +444,12 @@ def _offers(
 
     `moving` is set if running pods may move to the new nodes, as in a consolidation.
     """
+    from ..framework.definitions.plugin_reads import has_unlisted_filter
     from ..instances.node_groups.existing import existing_shapes
     from ..instances.node_groups.node_pools import with_node_pools, with_pools_of
     from ..instances.node_groups.windows import linux_by_default
 
-    all_offers = catalogue or existing_shapes(snapshot)
+    all_offers = catalogue or existing_shapes(snapshot, exact=has_unlisted_filter())
     # Karpenter NodePools, from the cluster or from the catalogue, restrict what can be bought.
     allowed_offers, pool_notes = with_node_pools(all_offers, snapshot)
     snapshot_with_catalogue_pools = with_pools_of(all_offers, snapshot)

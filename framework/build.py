@@ -112,7 +112,9 @@ class _CountClasses:
 
     def assign(self, info: PodInfo) -> None:
         """Set a pod's `label_class` and `count_class`."""
-        annotations = frozenset(info.pod.metadata.annotations.items()) if ACTIVE else None  # for extensions
+        annotations = (
+            frozenset(info.pod.metadata.annotations.items()) if self._label_usage.reads_all else None
+        )
         object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:

@@ -18,6 +18,7 @@ from typing import Final, TypeGuard
 import numpy as np
 
 from ..framework.build import classify
+from ..framework.definitions.plugin_reads import has_unlisted_plugin
 from ..framework.definitions.profile import Profile, profiles_of
 from ..framework.definitions.releases import RELEASES
 from ..framework.dra.allocation import Allocation
@@ -25,7 +26,6 @@ from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
 from ..framework.index.podinfo import EARLIEST, PodInfo, terminates_by_preemption
 from ..framework.state.state import NO_ALLOCATIONS
-from ..models.extensions import ACTIVE
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.node import Node
 from ..models.kubernetes.pod import Pod
@@ -96,7 +96,7 @@ class IndexUpdater:
         self._dirty_pods: dict[str, PodChange] = {}
         self._allocations: dict[str, Mapping[str, Allocation]] = {}
         self._dirty_nodes: dict[str, None] = {}
-        self.has_custom_plugins = any(each.kind in ("constraint", "score plugin") for each in ACTIVE)
+        self.has_custom_plugins = has_unlisted_plugin()
         self._class_numbers: dict[Hashable, int] = {}
         self._first_class_number = 0
         self._other_objects_changed = False

@@ -39,4 +39,4 @@ PLACEMENT_POD_COUNT_SCORER: Final = "PlacementPodCountScorerPlugin"
 DRA_TEST: Final = "DRATestPlugin"
 
 BUILT_IN: Final = frozenset(value for name, value in list(globals().items()) if name.isupper())
-"""All of the above. Any other plugin is a user's, and may read any label of a pod."""
+"""All of the above. Any other plugin is a user's."""

@@ -11,6 +11,7 @@ from ...models.extensions import ACTIVE
 from ...models.kubernetes.label_index import Scope, index_scopes
 from ...models.kubernetes.label_selectors import CompiledSelector
 from ..definitions import names
+from ..definitions.plugin_reads import has_unlisted_plugin
 
 if TYPE_CHECKING:
     from ...models.kubernetes.config import PodTopologySpreadArgs
@@ -21,7 +22,8 @@ if TYPE_CHECKING:
 class LabelUsage:
     """The labels that affinity terms, spread constraints, PDBs and eviction limits read, by namespace.
 
-    A custom plugin or tier may read any label, so all labels count if there is one.
+    An extension, or a plugin that `plugin_reads` does not list, may read any label or annotation.
+    `reads_all` says whether there is one.
     """
 
     def __init__(self, cluster: "Cluster") -> None:
@@ -32,11 +34,7 @@ class LabelUsage:
         self._presence_keys: set[tuple[str | None, str]] = set()
         # `Gt`, `Lt` and `matchLabelKeys` may distinguish every value of the key.
         self._any_value_keys: set[tuple[str | None, str]] = set()
-        self._reads_all = bool(ACTIVE) or any(
-            not names.BUILT_IN.issuperset(plugins)
-            for profile in cluster.profiles.values()
-            for plugins in profile.points.values()
-        )
+        self.reads_all = bool(ACTIVE) or has_unlisted_plugin()
         for budget in cluster.snapshot.pod_disruption_budgets:
             if budget.spec.selector is not None:
                 self._add((budget.namespace,), budget.spec.selector.compiled)
@@ -63,7 +61,7 @@ class LabelUsage:
         visible: list[tuple[str, str | None]] = []
         for key, value in sorted(labels.items()):
             if (
-                self._reads_all
+                self.reads_all
                 or (namespace, key, value) in self._listed_values
                 or (None, key, value) in self._listed_values
                 or (namespace, key) in self._any_value_keys

@@ -19,15 +19,17 @@ _GIB: Final = 2**30
 _PRICES: Final = "assumed prices, since no node groups were given: 0.03 per CPU, 0.004 per GiB and 1 per GPU"
 
 
-def existing_shapes(snapshot: Snapshot) -> Catalogue:
-    """Offer copies of one worker node of each shape (`shapes`).
+def existing_shapes(snapshot: Snapshot, *, exact: bool = False) -> Catalogue:
+    """Offer copies of one worker node of each shape; `exact` is as in `shapes_of`.
 
     Raises
     ------
     KubestowError
         If the cluster has no worker node.
     """
-    shapes = shapes_of(snapshot, (node for node in _workers(snapshot) if node.status.allocatable))
+    shapes = shapes_of(
+        snapshot, (node for node in _workers(snapshot) if node.status.allocatable), exact=exact
+    )
     if not shapes:
         raise KubestowError("the cluster has no worker node to copy; pass --node-groups")
     offers = tuple(

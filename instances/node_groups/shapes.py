@@ -11,7 +11,6 @@ from fractions import Fraction
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from ...models.extensions import ACTIVE
 from ...models.kubernetes.karpenter import NODE_POOL
 from ...models.kubernetes.node import ZONE
 from ...models.lifecycle.daemons import is_daemon, is_mirror
@@ -36,6 +35,7 @@ _SHAPE_LABELS: Final = (
 )
 # Machines of one instance type report slightly different amounts of these.
 _VARYING: Final = ("memory", "ephemeral-storage")
+_AMOUNTS: Final = {"capacity", "allocatable"}
 # A node stands for those of its instance type that have at least this share of its memory.
 _MIN_MEMORY_SHARE: Final = Fraction(98, 100)
 
@@ -46,10 +46,12 @@ def copy_of(node: Node) -> Node:
     return NodeFactory(template=node, existing=[node]).create("copy")
 
 
-def shapes_of(snapshot: Snapshot, nodes: Iterable[Node]) -> list[list[Node]]:
-    """Return the nodes of each shape. The first has at least the capacity of each other one."""
+def shapes_of(snapshot: Snapshot, nodes: Iterable[Node], *, exact: bool = False) -> list[list[Node]]:
+    """Return the nodes of each shape. The first has at least the capacity of each other one.
+
+    With `exact`, copies must be equal in all labels, annotations and status, which a filter may read.
+    """
     keys = sorted({*_SHAPE_LABELS, *keys_read_by_rules(snapshot)})
-    reads_any_label = any(extension.kind == "constraint" for extension in ACTIVE)
     devices, own_pods, volume_limits = _devices(snapshot), _own_pods(snapshot), _volume_limits(snapshot)
 
     def amounts(node: Node) -> tuple[Fraction | float, ...]:
@@ -69,7 +71,7 @@ def shapes_of(snapshot: Snapshot, nodes: Iterable[Node]) -> list[list[Node]]:
         shapes = by_traits[
             frozenset(item for item in node.status.allocatable.items() if item[1] and item[0] not in varying),
             frozenset((taint.key, taint.value, taint.effect) for taint in copy.spec.taints),
-            frozenset(labels.items()) if reads_any_label else tuple(map(labels.get, keys)),
+            _readable_fields(copy) if exact else tuple(map(labels.get, keys)),
             frozenset(node.status.declared_features),
             tuple(sorted(devices.get(node.name, ()))),
             frozenset(own_pods.get(node.name, ())),
@@ -80,6 +82,12 @@ def shapes_of(snapshot: Snapshot, nodes: Iterable[Node]) -> list[list[Node]]:
         else:
             shapes.append([node])
     return sorted((shape for shapes in by_traits.values() for shape in shapes), key=lambda s: s[0].name)
+
+
+def _readable_fields(node: Node) -> Hashable:
+    metadata, status = node.metadata, node.status
+    mappings = metadata.labels, metadata.annotations, status.capacity, status.allocatable
+    return tuple(frozenset(mapping.items()) for mapping in mappings), status.model_dump_json(exclude=_AMOUNTS)
 
 
 def _devices(snapshot: Snapshot) -> dict[str, list[str]]:

@@ -9,6 +9,7 @@ import shutil
 import sys
 from dataclasses import replace
 
+import numpy as np
 import pytest
 from support.assertions.plans import check_optimal
 from support.builders.core import cluster, node, pod
@@ -16,13 +17,16 @@ from support.docs.plugin_table import rows
 from support.paths import DATA
 from support.runners.filters import PodProbe
 
+import kubestow as ks
 from kubestow.encoders import ENCODERS, encode
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
+from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER
 from kubestow.framework.definitions.registry import PluginEntry
 from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
+from kubestow.framework.plugins.base import StaticFilter
 from kubestow.framework.runs.explain import explain
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.solution import Component
@@ -173,6 +177,56 @@ def test_static_filter_is_asked_for_pods_that_differ_only_in_what_it_reads(toy, 
     assert [cls.mask.tolist() for cls in problem_of(*nodes, *pods).classes] == [[True, False], [False, True]]
     optimal_plan, _ = check_optimal(cluster(*nodes, *pods))
     assert placed(optimal_plan) == {"a0": "a", "a1": "a", "b2": "b"}
+
+
+class Attested(StaticFilter):
+    """Keeps pods with the label or annotation `secure` on nodes with the label or annotation `attested`."""
+
+    name = "Attested"
+
+    def verdicts(self, i):
+        def has(item, key):
+            return key in item.metadata.labels or key in item.metadata.annotations
+
+        is_secure = has(self.cluster.pods[i].pod, "secure")
+        return np.array([is_secure and not has(each, "attested") for each in self.cluster.nodes], np.uint8)
+
+    def explain(self, i, n, verdict):
+        return ("node(s) were not attested",)
+
+
+@pytest.fixture(params=["built in", "extension"])
+def attested(request, monkeypatch):
+    if request.param == "extension":
+        with ks.constraint(Attested):
+            yield
+        return
+    monkeypatch.setattr(names, "BUILT_IN", names.BUILT_IN | {Attested.name})
+    monkeypatch.setitem(PLUGINS, Attested.name, PluginEntry(Attested.name, frozenset({FILTER}), hints=False))
+    monkeypatch.setitem(FACTORIES, Attested.name, Attested)
+    yield
+
+
+def marked(builder, field, key):
+    item = builder.build()
+    metadata = item.metadata.model_copy(update={field: {**getattr(item.metadata, field), key: "yes"}})
+    return item.model_copy(update={"metadata": metadata})
+
+
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+def test_new_filter_tells_pods_apart_by_any_metadata(attested, field):
+    pods = [marked(pod("p").req(cpu="1"), field, "secure"), pod("q").req(cpu="1"), pod("r").req(cpu="1")]
+    plan = ks.solve(ks.cluster(node("a", cpu="2"), *pods), workers=1).plan
+    assert (placed(plan), plan.status) == ({"q": "a", "r": "a"}, "OPTIMAL")
+
+
+@pytest.mark.parametrize("field", ["labels", "annotations"])
+def test_new_filter_tells_offers_apart_by_any_metadata(attested, field):
+    nodes = node("a", cpu="1"), marked(node("b", cpu="1"), field, "attested")
+    running = [pod(f"on-{name}").req(cpu="1").on(name) for name in "ab"]
+    secure = marked(pod("p").req(cpu="1"), field, "secure")
+    answer = ks.provision(ks.cluster(*nodes, *running, secure), workers=1).to_dict()
+    assert [each["group"] for each in answer["purchase"]["bought"]] == ["like-b"]
 
 
 def test_explain_shows_plugin_reason(toy):

@@ -13,6 +13,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ....framework.definitions.plugin_reads import has_unlisted_filter
 from ....framework.rules.budgets import budgets
 from ....instances.node_groups.shapes import shapes_of
 from ....models.inputs import step_costs
@@ -185,7 +186,8 @@ def _distinct_nodes(snapshot: Snapshot) -> Iterator[str]:
     roles = node_roles(snapshot)
     # In a cluster without workers, a control-plane node is the only model for a new one.
     copyable = (None,) if len(roles) < len(snapshot.nodes) else ("control-plane",)
-    for shape in shapes_of(snapshot, (node for node in snapshot.nodes if roles.get(node.name) in copyable)):
+    nodes = (node for node in snapshot.nodes if roles.get(node.name) in copyable)
+    for shape in shapes_of(snapshot, nodes, exact=has_unlisted_filter()):
         # A shape ignores the labels that no rule reads, but a step may widen a group's topology to one.
         names: dict[object, str] = {}
         for node in shape:

@@ -1,37 +1,68 @@
-"""A plugin may read only those fields of a pod by which classes of pods differ."""
+"""A plugin may read only what its pods' classes, and the caches in which it is listed, distinguish."""
 
 import ast
+import inspect
 
 import pytest
 from support.paths import DATA, ROOT
 
+from kubestow.framework.cycle.node_rules import READ_ONLY_NODE_RULES
+from kubestow.framework.definitions.plugin_reads import READ_ONLY_SELECTED_LABELS
+from kubestow.framework.plugins import FACTORIES
 from kubestow.models.kubernetes.pod import PodSpec
 
 PLUGINS = sorted([*(ROOT / "framework/plugins").rglob("*.py"), DATA / "toy_family/static_plugin.py"])
 # These are read before a pod enters the queue, which no class shares.
 READ_FOR_EACH_POD = {"scheduling_gates"}
-# Each of these reads the labels of nodes or volumes, or those of pods through `LabelUsage`.
-LABEL_READERS = {"inter_pod_affinity", "node_affinity", "volume_zone", "static_plugin"}
+# The plugins that read labels, only by the input's selectors and topology keys.
+NODE_LABEL_READERS = {"NodeAffinity", "VolumeZone"}
+POD_LABEL_READERS = {"InterPodAffinity"}
 
 
 def attributes(source):
     return {node.attr for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Attribute)}
 
 
+IN_CLASSES = attributes((ROOT / "framework/index/signature.py").read_text())
+IN_NODE_RULES = attributes((ROOT / "framework/cycle/node_rules.py").read_text())
+
+
+def source_of(plugin):
+    return inspect.getsource(inspect.getmodule(FACTORIES[plugin]))
+
+
 def fields_outside_classes(source):
-    in_classes = attributes((ROOT / "framework/index/signature.py").read_text())
-    return (attributes(source) & PodSpec.model_fields.keys()) - in_classes - READ_FOR_EACH_POD
+    return (attributes(source) & PodSpec.model_fields.keys()) - IN_CLASSES - READ_FOR_EACH_POD
+
+
+def fields_outside_node_rules(source):
+    pod_fields = PodSpec.model_fields.keys() | {"request", "usage", "terms", "labels", "annotations"}
+    return (attributes(source) & pod_fields) - IN_NODE_RULES - {"volumes"}  # pods with volumes share nothing
 
 
 @pytest.mark.parametrize("path", PLUGINS, ids=lambda path: path.stem)
 def test_plugin_reads_only_what_classes_distinguish(path):
-    source = path.read_text()
-    assert not fields_outside_classes(source), "add these fields to common_signature"
-    reads_labels = attributes(source) & {"labels", "annotations"}
-    assert not reads_labels or path.stem in LABEL_READERS, (
-        "add a pod's labels to LabelUsage, and the module here"
-    )
+    assert not fields_outside_classes(path.read_text()), "add these fields to common_signature"
+
+
+@pytest.mark.parametrize("plugin", sorted(READ_ONLY_NODE_RULES))
+def test_filter_that_shares_results_reads_only_node_rules(plugin):
+    allowed = {"labels"} if plugin in NODE_LABEL_READERS else set()
+    allowed |= {"affinity", "terms"} if plugin == "NodeAffinity" else set()  # its preferred terms only score
+    assert not fields_outside_node_rules(source_of(plugin)) - allowed, "remove it from READ_ONLY_NODE_RULES"
+
+
+@pytest.mark.parametrize("plugin", sorted(READ_ONLY_SELECTED_LABELS & FACTORIES.keys()))
+def test_listed_plugin_reads_no_other_metadata(plugin):
+    allowed = {"labels"} if plugin in NODE_LABEL_READERS | POD_LABEL_READERS else set()
+    metadata = attributes(source_of(plugin)) & {"labels", "annotations", "node_info"}
+    assert not metadata - allowed, "remove it from READ_ONLY_SELECTED_LABELS"
 
 
 def test_filter_on_a_field_that_classes_ignore_is_noticed():
     assert fields_outside_classes("wanted = cluster.pods[i].pod.spec.os") == {"os"}
+
+
+@pytest.mark.parametrize("field", ["pod.spec.priority", "request", "labels", "pod.metadata.annotations"])
+def test_filter_on_a_field_that_node_rules_ignore_is_noticed(field):
+    assert fields_outside_node_rules(f"cluster.pods[i].{field}") == {field.rpartition(".")[2]}
