@@ -467,6 +467,13 @@ def test_suggest_raises_a_quota_no_further_than_needed():
     assert [step.text for step in best.steps] == ["raise the quota: cpu (any) in ClusterQueue p by 5"]
 
 
+@pytest.mark.slow
+def test_suggested_quota_counts_what_the_queue_may_borrow():
+    """The job needs 12 GPUs. Its queue has 2 and may borrow 2."""
+    [best, *_] = kubestow.suggest("queued-jobs", "detect", workers=1).answer.answers[0].suggestions
+    assert [step.text.rpartition(" by ")[2] for step in best.steps] == ["8"]
+
+
 def test_fit_names_the_quota_that_limits_it():
     [quota] = kubestow.fit(snapshot_of(OVER_QUOTA), "old-0", workers=1).fit.quotas
     assert "cpu (any) in ClusterQueue p" in quota

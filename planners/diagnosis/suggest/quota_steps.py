@@ -95,9 +95,12 @@ def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
 
 
 def charge_unit(inputs: StepInputs, quota: Quota) -> int:
-    """Return the largest amount that divides every pod's charge of a quota's resource."""
-    names = {item.name for item in inputs.snapshot.quotas if item.resource == quota.resource}
-    amounts = []
+    """Return the largest amount that divides every charge, limit and usage of a quota's resource."""
+    quotas = [item for item in inputs.snapshot.quotas if item.resource == quota.resource]
+    names = {item.name for item in quotas}
+    amounts = [
+        amount for item in quotas for amount in (item.limit or 0, item.retained, item.nominal, item.used)
+    ]
     for pod in inputs.snapshot.pods:
         if pod.spec.queueing:
             for alternative_flavors in pod.spec.queueing.charges:
