@@ -29,7 +29,7 @@ from .sources import instances_of
 from .user_code import LISTED, UserCode, digest_of_object
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..models.inputs.study_file import OwnScheduler, StudyFile, Variant
     from ..solver.options import SolveOptions
@@ -129,6 +129,11 @@ class Run:
     warm_start: bool = False
     options: SolveOptions | None = None
     served_names: tuple[str, ...] = ()
+
+    @property
+    def methods(self) -> Sequence[str] | None:
+        """The methods to which its search is restricted."""
+        return self.loaded_variant.variant.methods or (self.options.methods if self.options else None)
 
     @property
     def case(self) -> tuple[str, str]:

@@ -55,6 +55,8 @@ def run_fields(run: Run, digest: str) -> dict[str, Any]:
         "seed": run.seed,
         "kube_version": variant.kube_version.value,
         "time_limit": run.time_limit,
+        "work_limit": run.work_limit,
+        "methods": ",".join(run.methods or ()) or None,
         "threads": run.threads,
         **versions(),
         "extensions": "\n".join(map(str, ACTIVE)) or None,

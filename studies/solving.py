@@ -117,7 +117,7 @@ def _options(run: Run) -> SolveOptions:
         workers=run.threads,
         seed=run.seed or 0,
         prefer=run.loaded_variant.variant.prefer,
-        methods=run.loaded_variant.variant.methods or (run.options.methods if run.options else None),
+        methods=run.methods,
         tiers=run.options.tiers if run.options else None,
     )
 

@@ -42,6 +42,10 @@ class StudyRow(PlanModel):
         True if a user's scheduler returned greedy's outcome, which counts even if it is not admissible.
     measurement : float or None
         In place of `value`, a measure of a simulation.
+    work_limit : float or None
+        If set, it replaced `time_limit` for the search.
+    methods : str or None
+        The methods to which the search was restricted, separated by commas.
     """
 
     run: str
@@ -78,6 +82,8 @@ class StudyRow(PlanModel):
     extensions: str | None = None
     from_greedy: bool | None = None
     measurement: float | None = None
+    work_limit: float | None = None
+    methods: str | None = None
 
 
 def conditions_in(rows: Iterable[StudyRow]) -> tuple[VerdictCondition, ...]:

@@ -87,6 +87,10 @@ def test_variants_of_a_study_select_methods():
     study = ks.Study([EXAMPLE], schedulers=["optimal"], variants=variants, work_limit=0.5, workers=1)
     rows = study.run().to_frame()
     assert rows.groupby("variant")["proven"].all().to_dict() == {"exact": True, "local": False}
+    assert set(zip(rows["methods"], rows["work_limit"], strict=True)) == {
+        ("cp-sat", 0.5),
+        ("local-search", 0.5),
+    }
 
 
 @pytest.mark.slow
