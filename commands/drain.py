@@ -31,7 +31,7 @@ Examples:
   kubestow drain drain-one-order east-1 west-1
   kubestow drain drain-one-order --all-nodes --rolling 2
   kubestow drain drain-budget -l pool=new -o json
-  kubestow drain cluster.yaml a-1 --leave-unmovable --delete-emptydir-data --never-move app=db
+  kubestow drain cluster.yaml a-1 --leave-unmovable --never-move app=db
   kubestow drain --live --all-nodes --max-unavailable 2 --leave-unmovable
 """,
 )

@@ -21,12 +21,14 @@ _OUTPUT: Final = "Output"
 # The flags under each further heading, the common ones first.
 _SECTIONS: Final = {
     "Search": "--time-limit --workers --prefer --weight-by --seed --work-limit --methods --engine --dask",
-    "Evictions": "--no-evictions --max-evictions --max-violations --never-evict",
-    "Movable pods": "--delete-emptydir-data --never-move --ignore-host-path --ignore-annotations",
+    _OUTPUT: "",  # the instances of `SharedOption`
     "Input": (
         "--live --context --kubeconfig --expand --kube-version --feature-gates --scheduler-profile --now "
         "--ignore-quotas --assume-harmless --kinds --format --format-options"
     ),
+    "Evictions": "--no-evictions --max-evictions --max-violations --never-evict",
+    "Movable pods": "--delete-emptydir-data --never-move --ignore-host-path --ignore-annotations",
+    "Shrinking": "--shrink --shrink-time-limit",
     "Model export": "--export-model --export-tier",
 }
 # A command with at most this many options lists them together.

@@ -26,10 +26,10 @@ if TYPE_CHECKING:
     epilog="""\b
 Examples:
   kubestow provision provision-third-zone --node-groups three-sizes
-  kubestow provision provision-third-zone --node-groups three-sizes --max-price 0.5
-  kubestow provision provision-third-zone --node-groups three-sizes --write-changes buy.yaml
+  kubestow provision cluster.yaml --node-groups offers.yaml --max-price 0.5
+  kubestow provision provision-third-zone --write-changes buy.yaml
   kubestow provision cluster.yaml --node-groups instance_types.json -o json
-  kubestow provision provision-consolidate --node-groups three-sizes --consolidate --group-label pool
+  kubestow provision provision-consolidate --consolidate --group-label pool
   kubestow provision --live --node-groups offers.yaml
 """,
 )

@@ -25,8 +25,8 @@ _GOALS: Final = ("admit", "free-nodes", "cheapest", "spread", "pack", "skew")
 Examples:
   kubestow rebalance rebalance-gang --goal admit
   kubestow rebalance rebalance-half-used --goal free-nodes --frontier
-  kubestow rebalance cluster.yaml --goal free-nodes --max-moves 20 --never-move app=db
-  kubestow rebalance rebalance-half-used --goal cheapest --price example.com/price -o json
+  kubestow rebalance cluster.yaml --goal free-nodes --max-moves 20
+  kubestow rebalance priced.yaml --goal cheapest --price example.com/price
   kubestow rebalance --live --goal skew --max-moves 10
 """,
 )

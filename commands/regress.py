@@ -108,7 +108,7 @@ def regress() -> None:
     epilog="""\b
 Examples:
   kubestow regress init rounds guard-service min-domains-upgrade
-  kubestow regress init tests/rounds.yaml monday.yaml tuesday.yaml --kube-version 1.34
+  kubestow regress init tests/rounds.yaml monday.yaml --kube-version 1.34
 """,
 )
 @_suite_argument
@@ -183,7 +183,7 @@ Examples:
   kubestow regress check catalogue
   kubestow regress check rounds -o json
   kubestow regress check rounds --shrink cases
-  kubestow regress check rounds --against /opt/kubestow-before/bin/python --max-ratio 1.2
+  kubestow regress check rounds --against ../old/bin/python --max-ratio 1.2
 """,
 )
 @_suite_argument

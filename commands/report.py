@@ -29,7 +29,7 @@ _NO_INSTANCE: Final = "none"
 Examples:
   kubestow report before.json --instance cluster.yaml -o report.html
   kubestow report before.json --instance cluster.yaml --plot utilisation.svg
-  kubestow compare zone-spread-dead-end -o json | kubestow report - -o report.html
+  kubestow compare guard-service -o json | kubestow report - -o report.html
   kubestow report simulation.json --log events.jsonl -o report.html
   kubestow report study.json --plot gaps.pdf
 """,

@@ -43,8 +43,8 @@ def complete_scenario(ctx: click.Context, param: click.Parameter, incomplete: st
 Examples:
   kubestow simulate
   kubestow simulate rolling-update --scheduler both
-  kubestow simulate zone-outage --log events.jsonl --metrics metrics.prom -o json
-  kubestow simulate hour-of-arrivals --feature-gates SchedulerQueueingHints=false
+  kubestow simulate zone-outage --log events.jsonl --metrics metrics.prom
+  kubestow simulate zone-outage --feature-gates SchedulerQueueingHints=false
   kubestow simulate tomorrow.yaml --live
 
 \b

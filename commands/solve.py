@@ -34,13 +34,13 @@ Examples:
   kubestow solve zone-spread-dead-end --scheduler greedy -o name
   kubestow solve cluster.yaml -o json --time-limit 300 --workers 2
   kubestow solve cluster.yaml --prefer pack --seed 7 --workers 1
-  kubestow solve cluster.yaml --max-evictions 3 --never-evict app=db --never-evict kube-system:
+  kubestow solve cluster.yaml --max-evictions 3 --never-evict kube-system:
   kubestow solve rack-training-job --show topology
-  kubestow solve cluster.yaml --show topology --topology-key topology.kubernetes.io/zone
-  kubestow solve fallback-stockout --feature-gates PodTopologySpreadFallbackMode=false
+  kubestow solve --show topology --topology-key topology.kubernetes.io/zone
+  kubestow solve --feature-gates PodTopologySpreadFallbackMode=false
   kubestow solve --live --context prod
   kubestow snapshot | kubestow solve -
-  kubestow solve --input-format openb nodes.csv pods.csv --format-options gpus=summed
+  kubestow solve --format openb nodes.csv pods.csv --format-options gpus=summed
 
 \b
 To dump a cluster with kubectl alone, see docs/input.md.

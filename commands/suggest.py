@@ -35,7 +35,8 @@ Examples:
   kubestow suggest why-four-wait --all-pending -o json
   kubestow suggest guard-service promo-0 --others-may-wait
   kubestow suggest suggest-cordon web-1 --save least.yaml
-  kubestow suggest cluster.yaml shop/web-5 --costs costs.yaml --node-groups groups.yaml
+  kubestow suggest cluster.yaml shop/web-5 --costs costs.yaml
+  kubestow suggest cluster.yaml shop/web-5 --node-groups groups.yaml
   kubestow suggest --live shop/web-5
 """,
 )

@@ -65,8 +65,9 @@ change_options = options(
 Examples:
   kubestow what-if zone-spread-dead-end --zone-down a
   kubestow what-if zone-spread-dead-end --add-nodes like:c-1=1 --cordon b-1
-  kubestow what-if what-if-web --scale deploy/web=5 --set pod/shop/report:spec.priority=200
-  kubestow what-if what-if-web --zone-down a --add-nodes like:b-1=1 --save spare.yaml
+  kubestow what-if what-if-web --scale deploy/web=5
+  kubestow what-if what-if-web --set pod/shop/report:spec.priority=200
+  kubestow what-if what-if-web --add-nodes like:b-1=1 --save spare.yaml
   kubestow what-if what-if-web --scenario spare.yaml --remove b-1 -o json
 """,
 )

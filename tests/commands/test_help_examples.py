@@ -48,6 +48,7 @@ def folder(tmp_path_factory):
         ("cluster.yaml", "zone-spread-dead-end"),
         ("monday.yaml", "min-domains-upgrade"),
         ("tuesday.yaml", "guard-service"),
+        ("priced.yaml", "rebalance-half-used"),
     ):
         (folder / file).write_text(catalogue.path(instance).read_text())
     template = pod("web", namespace="shop").req(cpu="1")
@@ -108,6 +109,12 @@ def live(folder):
 def test_there_are_examples_for_every_command_that_takes_instance():
     documented = {shlex.split(line.split("|")[-1])[1] for line in examples()}
     assert documented == set(main.commands) - {"version"}
+
+
+def test_examples_fit_80_columns():
+    epilogs = [command.epilog for command in main.commands["regress"].commands.values()]
+    lines = [*examples(), *(line.strip() for epilog in epilogs for line in epilog.splitlines())]
+    assert [line for line in lines if len(f"  {line}") > 80] == []
 
 
 # These commands read files in formats of their own, and no such files are bundled.

@@ -316,6 +316,7 @@ def test_long_help_has_headings_with_the_common_options_first():
         "  --scheduler ",
         "Search:",
         "  --time-limit ",
+        "Output:",
         "Input:",
         "  --live ",
         "  --export-model ",
