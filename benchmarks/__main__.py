@@ -86,7 +86,7 @@ def _report(spec: BenchSpec, options: argparse.Namespace) -> None:
         for row in run(spec, quick=options.quick, resume=options.resume):
             rows.append(row)
             print(f"  case {len(rows)} done", file=sys.stderr, flush=True)
-    print("\n".join(page.table(spec, rows)), flush=True)
+    print("\n".join(page.tables(spec, rows)), flush=True)
     if options.write and rows:
         if spec.draw is not None:
             page.IMAGES.mkdir(exist_ok=True)

@@ -6,9 +6,8 @@ import kubestow as ks
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.models.plan import Plan, Tier
 from kubestow.solver.api import SolveOptions, solve_greedy, solve_round
-from kubestow.solver.search.final_bounds import FINAL_BOUNDS
 
-from .registry import BenchSpec, Column, register
+from .registry import BenchSpec, Column, FurtherTable, register
 
 TARGETS: Final = {"scheduled": 0.01, "violations": 0.05, "evicted": 0.05}
 
@@ -22,13 +21,13 @@ def weak_side(plan: Plan, longer: Plan, position: int) -> str:
     """Name what a `longer` search has improved most, in the tier at a position or above."""
     for before, after in zip(plan.tiers[:position], longer.tiers, strict=False):
         if before.value != after.value:
-            return f"higher tier: {before.value:,} → {after.value:,}"
+            return "a higher tier improves"
     before, after = plan.tiers[position], longer.tiers[position]
     old_bound, new_bound = before.bound or 0, after.bound or 0
     plan_gain = abs(after.value - before.value)
     if abs(after.value - old_bound) - abs(after.value - new_bound) > plan_gain:
-        return f"bound: {old_bound:,} → {new_bound:,}"
-    return f"plan: {before.value:,} → {after.value:,}" if plan_gain else "nothing"
+        return f"the bound reaches {new_bound:,}"
+    return f"the plan reaches {after.value:,}" if plan_gain else "no change"
 
 
 def compare_with_greedy(plan: Plan, greedy: Plan) -> dict[str, str]:
@@ -48,12 +47,6 @@ def _value_and_bound(tier: Tier) -> str:
     return f"{tier.value:,} (no bound)" if tier.bound is None else f"{tier.value:,} ({tier.bound:,})"
 
 
-def search_seconds(plan: Plan) -> float:
-    """Return the time from the first starting plan to the end of the final bounds."""
-    times = [point.seconds for point in plan.stats.progress] or [0.0]
-    return max(times) - min(times) + sum(m.seconds for m in plan.stats.methods if m.name == FINAL_BOUNDS)
-
-
 def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     if shape in SHAPES:
         snapshot = ks.generate("fleet", 0, nodes=nodes, shape=shape).snapshot
@@ -61,15 +54,15 @@ def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
         snapshot = ks.generate("production", 1, nodes=nodes, situation=shape).snapshot
     solved = solve_round(snapshot, SolveOptions(time_limit=seconds))
     plan = solved.plan
-    share = "proven" if plan.status == "OPTIMAL" else f"{search_seconds(plan) / seconds:.0%}"
-    row = {"took": plan.stats.wall_seconds, "share": share, "short": "none", "side": "–"}
+    row: dict[str, Any] = {"took": plan.stats.wall_seconds, "mark": " ✓" * (plan.status == "OPTIMAL")}
     row |= compare_with_greedy(plan, solve_greedy(snapshot))
     if tier := next(filter(has_wide_gap, plan.tiers), None):
         position = plan.tiers.index(tier)
         options = SolveOptions(time_limit=seconds, tiers=position + 1, seed=1)
         longer = solve_round(snapshot, options, known=solved.outcome, like=solved.cluster).plan
         row |= {
-            "short": f"`{tier.name}` {_value_and_bound(tier)}",
+            "wide_tier": tier.name,
+            "wide_value": _value_and_bound(tier),
             "side": weak_side(plan, longer, position),
         }
     return row
@@ -81,13 +74,8 @@ GAPS = register(
         title="Contested clusters",
         description="""
 Rounds with several priorities and preemption: [generated](reference/generators.md) fleets of seed 0, and a
-production cluster of seed 1.
-
-- *First difference* is the first tier in which greedy and kubestow differ. Their values in it follow.
-- *Searching* is the share of the time limit that the search got, unless every tier is proven.
-- A gap is *wide* if it exceeds one, and 1 % for placements or 5 % for violations and evictions. The last
-  column says what improves if the search continues for as long again: that tier's plan, its bound, or a
-  higher tier.""",
+production cluster of seed 1. The table has the first tier in which greedy and kubestow differ, and the
+victims of all tiers.""",
         cases=tuple(
             {"shape": shape, "nodes": nodes, "seconds": seconds}
             for nodes, seconds in ((200, 30.0), (1000, 60.0))
@@ -98,14 +86,24 @@ production cluster of seed 1.
         columns=(
             Column("shape", "{shape}"),
             Column("nodes", "{nodes:,}"),
-            Column("s", "{took:.0f} of {seconds:g}"),
+            Column("time, s", "{took:.0f} of {seconds:g}{mark}"),
             Column("first difference", "{difference}"),
             Column("greedy", "{greedy}"),
             Column("kubestow (bound)", "{optimal}"),
             Column("victims, greedy / kubestow", "{victims}"),
-            Column("searching", "{share}"),
-            Column("first wide gap (bound)", "{short}"),
-            Column("more time improves", "{side}"),
+        ),
+        further_table=FurtherTable(
+            """
+These rounds keep a wide gap: more than one pod, and over 1 % for placements or 5 % for violations and
+evictions. The last column says what happens if the search continues for as long again.""",
+            (
+                Column("shape", "{shape}"),
+                Column("nodes", "{nodes:,}"),
+                Column("first tier with a wide gap", "`{wide_tier}`"),
+                Column("kubestow (bound)", "{wide_value}"),
+                Column("with more time", "{side}"),
+            ),
+            only_with="wide_tier",
         ),
     )
 )

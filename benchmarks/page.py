@@ -3,6 +3,7 @@
 import os
 import platform
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
@@ -29,7 +30,7 @@ def section(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> str:
         "",
         f"`python -m benchmarks {spec.name} --write`, {revisions}, {environment_summary()}{partial_note}:",
         "",
-        *table(spec, rows),
+        *tables(spec, rows),
     ]
     if spec.draw is not None:
         lines += ["", f"![{spec.title}](img/{image_path(spec).name})"]
@@ -39,6 +40,15 @@ def section(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> str:
 def image_path(spec: BenchSpec) -> Path:
     """Return the file of a benchmark's plot."""
     return IMAGES / f"benchmark-{spec.name}.svg"
+
+
+def tables(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Return the lines of a benchmark's table, and of its further one."""
+    if (further := spec.further_table) is None:
+        return table(spec, rows)
+    selected = [row for row in rows if further.only_with in row]
+    second = table(replace(spec, columns=further.columns), selected)
+    return [*table(spec, rows), "", further.description.strip(), "", *second]
 
 
 def table(spec: BenchSpec, rows: Sequence[Mapping[str, Any]]) -> list[str]:

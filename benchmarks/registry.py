@@ -26,6 +26,15 @@ class Column:
 
 
 @dataclass(frozen=True, slots=True)
+class FurtherTable:
+    """A second table, with its introduction in Markdown. It has the rows that have the key `only_with`."""
+
+    description: str
+    columns: tuple[Column, ...]
+    only_with: str
+
+
+@dataclass(frozen=True, slots=True)
 class BenchSpec:
     """One benchmark: a table with a row for each case, and a section of docs/benchmarks.md.
 
@@ -51,6 +60,7 @@ class BenchSpec:
         Draws a picture of the measured rows into a file, which the section then shows.
     skip_reason : callable, optional
         Returns why the full cases cannot run, such as missing data, or an empty string.
+    further_table : FurtherTable, optional
     """
 
     name: str
@@ -63,6 +73,7 @@ class BenchSpec:
     table_rows: Callable[[Sequence[Row]], Sequence[Row]] | None = None
     draw: Callable[[Sequence[Row], Path], None] | None = None
     skip_reason: Callable[[], str] | None = None
+    further_table: FurtherTable | None = None
 
 
 SPECS: Final[dict[str, BenchSpec]] = {}

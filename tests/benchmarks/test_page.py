@@ -96,6 +96,16 @@ def test_section_is_replaced_or_appended(benchmarks, name, expected):
     assert page.replace_section(PAGE, name, "new") == expected
 
 
+def test_further_table_has_only_the_rows_with_its_key(benchmarks):
+    page, registry = map(importlib.import_module, ("benchmarks.page", "benchmarks.registry"))
+    further = registry.FurtherTable("Open:", (registry.Column("gap", "{gap}"),), only_with="gap")
+    spec = registry.BenchSpec(
+        "a", "A", "", (), (), dict, (registry.Column("n", "{n}"),), further_table=further
+    )
+    lines = page.tables(spec, [{"n": 1}, {"n": 2, "gap": 7}])
+    assert lines == ["| n |", "|--:|", "| 1 |", "| 2 |", "", "Open:", "", "| gap |", "|----:|", "|   7 |"]
+
+
 def test_section_without_end_marker_raises(benchmarks):
     page = importlib.import_module("benchmarks.page")
     with pytest.raises(ValueError, match="the section of a has no end marker"):
