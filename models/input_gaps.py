@@ -54,4 +54,4 @@ def gap_of_unlisted(kind: str, group: str) -> GapKind | None:
 
 def unlisted_cause(kind: str) -> str:
     """Return the cause of the condition for a kind that could not be listed."""
-    return f"{kind} objects could not be listed; docs/live.md has the ClusterRole"
+    return f"{kind} objects could not be listed; allow that in your ClusterRole (docs/live.md)"

@@ -192,7 +192,10 @@ def _freed(answer: Rebalance, view: View) -> list[RenderableType]:
 def _unmovable(answer: Rebalance, view: View) -> list[RenderableType]:
     reasons = Counter(each.reason for each in answer.unmovable)
     if not view.wide:
-        return [Text(f"{count(number, 'pod')} may not move: {reason}") for reason, number in reasons.items()]
+        return [
+            Text(f"{count(number, 'pod')} may not move{', each because' if number > 1 else ':'} {reason}")
+            for reason, number in reasons.items()
+        ]
     return unmovable_section(answer, view)
 
 

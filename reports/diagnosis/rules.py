@@ -1,6 +1,7 @@
 """The words for each rule of a `Fact`.
 
-Each rule has a sentence and a remedy; either may be empty. Their fields are the fact's `values`, and:
+Each rule has a sentence and a remedy; either may be empty, and both suit any number of pods.
+Their fields are the fact's `values`, and:
 
 - `objects`: the first few of its objects, and `quoted`: the first one, for a shell.
 - `are`, `do`: these verbs, in the number of its objects.
@@ -22,10 +23,10 @@ _EXCLUDES: Final = "excludes all {scope} that have free capacity"
 _SCOPES: Final = {
     "any-node": ("eligible nodes", ""),
     "selected-nodes": ("nodes with {selector}", ""),
-    "named-nodes": ("nodes that they name", ""),
-    "volume-zone": ("eligible nodes in their volumes' zone ({location})", ""),
-    "volume-nodes": ("nodes that hold their local volumes", ""),
-    "free-volume-nodes": ("eligible nodes with a free volume for their claims", ""),
+    "named-nodes": ("nodes selected by name", ""),
+    "volume-zone": ("eligible nodes in the volumes' zone ({location})", ""),
+    "volume-nodes": ("nodes that hold the local volumes", ""),
+    "free-volume-nodes": ("eligible nodes with a free volume for each claim", ""),
 }
 _BEFORE_ANY_NODE: Final = {
     "queue": ("{reason}", ""),
@@ -64,45 +65,51 @@ _BEFORE_ANY_NODE: Final = {
 }
 _NODES: Final = {
     "no-nodes": ("the cluster has no nodes", ""),
-    "recorded": ("the input has no Nodes, but their scheduler reported: {message}", ""),
-    "recorded-shortage": ("each requests {objects}", "request less than {objects}, or add a node"),
-    "recorded-selector": ("they require {selector}", "provide a node with these labels, or change that rule"),
-    "recorded-claims": ("they use the claim {objects}", "check its StorageClass and `kubectl describe pvc`"),
+    "recorded": ("the input has no Nodes, but the scheduler reported: {message}", ""),
+    "recorded-shortage": ("the request is {objects}", "request less than {objects}, or add a node"),
+    "recorded-selector": (
+        "a node with {selector} is required",
+        "provide a node with these labels, or change that rule",
+    ),
+    "recorded-claims": (
+        "the claim {objects} is required",
+        "check its StorageClass and `kubectl describe pvc`",
+    ),
     "recorded-unbound": (
-        "they use the claim {objects}, which waits for a volume, not for a node",
+        "the claim {objects} waits for a volume, not for a node",
         "if `kubectl get pvc` shows no StorageClass, make one the default or create a matching "
         "PersistentVolume; otherwise check that class and its provisioner",
     ),
-    "recorded-taint": ("", "if a tainted or cordoned node is meant for them, tolerate it or uncordon it"),
+    "recorded-taint": ("", "if a tainted or cordoned node is the intended one, tolerate it or uncordon it"),
     "no-other-node": ("no other node is left", ""),
     "no-other-worker": ("no other worker is left, and {also}", ""),
-    "absent-node": ("the node that they name does not exist", ""),
-    "own-node": ("they can run only on their own node", ""),
-    "node-name": ("they select their node by name", "change their node selector"),
+    "absent-node": ("the node selected by name does not exist", ""),
+    "own-node": ("only the current node is eligible", ""),
+    "node-name": ("the node is selected by name", "change the node selector"),
     "selector": ("no node matches {selector}", ""),
     "selector-elsewhere": ("no other node matches {selector}", ""),
-    "selector-and-volumes": ("no node that reaches their volumes matches {selector}", ""),
-    "selector-and-volumes-elsewhere": ("no other node that reaches their volumes matches {selector}", ""),
-    "absent-host": ("", "bring that node back, or delete or edit their workload if it is gone for good"),
+    "selector-and-volumes": ("no node that reaches the volumes matches {selector}", ""),
+    "selector-and-volumes-elsewhere": ("no other node that reaches the volumes matches {selector}", ""),
+    "absent-host": ("", "bring that node back, or delete or edit the workload if it is gone for good"),
     "selected-label": ("node {node} seems to be meant, but {also}", "select it by a label that it has"),
     "other-value": ("", "check the value of {key}: the nodes have {objects}"),
-    "absent-label": ("", "label the node that is meant for them: kubectl label node NODE {labels}"),
+    "absent-label": ("", "label the intended node: kubectl label node NODE {labels}"),
     "absent-topology": (
-        "no node has the label {key}, which their {constraint} requires",
+        "no node has the label {key}, which the {constraint} requires",
         "label the nodes with {key}, or correct the topologyKey",
     ),
     "unlabelled-nodes": (
-        "no node that they otherwise fit has the label {key}, which their {constraint} requires",
+        "no otherwise suitable node has the label {key}, which the {constraint} requires",
         "label these nodes with {key}",
     ),
     "cordoned": ("all {scope} are cordoned", "uncordon the node"),
     "unavailable": ("none of the {scope} is available: {also}", ""),
-    "would-fit": ("they would fit, but {also}", ""),
+    "would-fit": ("there is free capacity, but {also}", ""),
     "node-issue": ("{objects} {are} {state}", "{repair}"),
     "excluded-agent": ("", "if the node needs DaemonSet {objects}, let that tolerate {taint}"),
     "bootstrap": (
         "",
-        "if these pods set up the node or its network, it waits for them: let them tolerate {taints}",
+        "if the workload sets up the node or its network, the node waits for it: let it tolerate {taints}",
     ),
     "fargate": (
         "all {scope} belong to Fargate, which runs only pods that matched a profile when created",
@@ -113,34 +120,34 @@ _NODES: Final = {
 }
 _VOLUMES: Final = {
     "empty-zone": (
-        "their volumes are in {location}, which has no nodes",
+        "the volumes are in {location}, which has no nodes",
         f"add a node there, or {_LOSES_DATA}",
     ),
     "absent-volume-node": (
-        "their local volumes are on nodes that do not exist: {objects}",
+        "the local volumes are on nodes that do not exist: {objects}",
         f"add a node there, or {_LOSES_DATA}",
     ),
     "volume-hostname": (
-        "their volumes require {label}; that node exists, but {also}",
+        "the volumes require {label}; that node exists, but {also}",
         "keep the data: set the PersistentVolume to Retain, and recreate it with the node's label; or, "
         f"until its kubelet restarts: {_RELABEL}",
     ),
     "volume-label": (
-        "their volumes require {label}; node {node} is there, but {also}",
+        "the volumes require {label}; node {node} is there, but {also}",
         f"check that the volumes' driver runs on that node, or: {_RELABEL}",
     ),
     "no-value": ("lacks that label", ""),
     "actual-value": ("its label has the value {objects}", ""),
     "local-volume": (
-        "their local volumes ({objects}) are on {location}",
+        "the local volumes ({objects}) are on {location}",
         "stop the pod until its node returns, or recreate the claim, which loses its data",
     ),
     "last-in-zone": (
-        "their volumes ({objects}) are in {location}, which has no other node",
+        "the volumes ({objects}) are in {location}, which has no other node",
         "add a node in {location}",
     ),
     "zone-conflict": (
-        "no node that reaches their volumes matches {selector}: the volumes are in {location}",
+        "no node that reaches the volumes matches {selector}: the volumes are in {location}",
         "add such a node there, or recreate the claim, which loses its data",
     ),
     "immediate-class": (
@@ -148,7 +155,7 @@ _VOLUMES: Final = {
         "give a new claim a class that has volumeBindingMode: WaitForFirstConsumer",
     ),
     "separate-volumes": (
-        "no node reaches all their volumes: {locations}",
+        "no node reaches all the volumes: {locations}",
         "recreate one of the claims beside the other's volume, and copy its data",
     ),
     "filter": ("{message}: {objects}", ""),
@@ -227,20 +234,20 @@ _CAPACITY: Final = {
     "no-huge-pages": ("", "reserve huge pages of that size on a node, and restart its kubelet"),
     "no-allocatable": ("", "check the Nodes' status.allocatable"),
     "no-device-plugin": ("", "check the resource's name and its device plugin, or add such a node"),
-    "oversized": ("request more {resource} than any of the {scope} has", ""),
+    "oversized": ("more {resource} is requested than any of the {scope} has", ""),
     "split-request": (
-        "that is summed over their containers",
+        "that is summed over a pod's containers",
         "request {resource} in fewer containers, which do not share it, or add a node with more",
     ),
     "shortage": ("not enough free {resource} on {scope}", ""),
-    "mixed-shortage": ("none of the {scope} has all their requests free at once", ""),
+    "mixed-shortage": ("none of the {scope} has all requested resources free at once", ""),
     "pod-limit": (
         "",
         "raise the kubelet's maxPods, if the pod network has addresses for more, or remove pods",
     ),
-    "small-node": ("", "lower their requests, enlarge the node, or {controller}"),
+    "small-node": ("", "lower the requests, enlarge the node, or {controller}"),
     "full-node": ("", "lower the requests of the pods there, enlarge the node, or {controller}"),
-    "devices": ("no free devices for their claims on {scope}", ""),
+    "devices": ("no free devices for the ResourceClaims on {scope}", ""),
     "may-evict": ("", "with --evict, more may fit by preemption"),
 }
 _OTHER_PODS: Final = {
@@ -254,30 +261,30 @@ _OTHER_PODS: Final = {
     "host-port": (f"{{subject}}, which is in use, {_EXCLUDES}", ""),
     "own-replica": ("", "add a node for each further replica, or run fewer"),
     "other-revision": (
-        "the pod in their way belongs to another revision of their own workload",
+        "the pod in the way belongs to another revision of the same workload",
         "let old pods leave first: set the rollout's maxUnavailable to 1, or its strategy to Recreate",
     ),
     "further-node": ("", "or add a node"),
     "taken-port": ("", "change the host port, or take it from pods such as {objects}"),
     "service-port": (
         "",
-        "change the port of their LoadBalancer Service, or take it from pods such as {objects}",
+        "change the port of the LoadBalancer Service, or take it from pods such as {objects}",
     ),
     "volume-limit": (f"the limit on attached volumes of {{subject}} {_EXCLUDES}", ""),
     "absent-driver": (f"the missing CSI driver {{subject}} {_EXCLUDES}", ""),
     "volume-in-use": (f"a volume in use by another pod ({{subject}}) {_EXCLUDES}", ""),
-    "queue-quota": (f"their queue's quota {_EXCLUDES}", ""),
+    "queue-quota": (f"the queue's quota {_EXCLUDES}", ""),
     "other-filter": (f"the filter {{subject}} {_EXCLUDES}", ""),
-    "moved-spread": (f"their topology spread {_EXCLUDES}", ""),
-    "shared-volume": (f"a ReadWriteOnce volume that they share {_EXCLUDES}", ""),
+    "moved-spread": (f"topology spread {_EXCLUDES}", ""),
+    "shared-volume": (f"a shared ReadWriteOnce volume {_EXCLUDES}", ""),
     "nominated": (
         "nominated to {node}, and waiting for terminating pods there: {objects}",
         "wait; if these pods outlast their grace period, check their finalizers and their node",
     ),
     "reserved": ("the nodes that fit are reserved for nominated pods: {objects}", ""),
-    "gang": ("each fits alone, but their pod group does not fit as a whole", ""),
-    "unused": ("each fits on free capacity that this plan leaves unused", ""),
-    "order": ("fit, but not in kube-scheduler's order", ""),
+    "gang": ("each member fits alone, but the pod group does not fit as a whole", ""),
+    "unused": ("this plan leaves enough free capacity unused", ""),
+    "order": ("can fit, but not in kube-scheduler's order", ""),
 }
 _CROWDED: Final = "share one {key} despite their preferred anti-affinity, which this goal does not count"
 _PLANS: Final = {
@@ -296,7 +303,7 @@ RULES: Final = _SCOPES | _BEFORE_ANY_NODE | _NODES | _VOLUMES | _CAPACITY | _OTH
 """The sentence and the remedy of each rule."""
 
 SPECIAL_VALUES: Final[dict[tuple[str, str | int], str]] = {
-    ("selector", ""): "their node affinity",
+    ("selector", ""): "the node affinity",
     ("taint", ""): "a cordon",
     ("location", ""): "any node",
     ("resource", "pods"): "pod slots",

@@ -75,7 +75,7 @@ def root_cause_document(cause: RootCause) -> dict[str, str]:
 
 
 def text_of(fact: Fact) -> str:
-    """Return a fact as a clause, whose subject is the pods."""
+    """Return a fact as a clause that can follow a count of pods."""
     template, fields = RULES[fact.rule][0], _fields(fact)
     text = template.format_map(fields)
     if fact.scope and fact.objects:  # the nodes of that scope

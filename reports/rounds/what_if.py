@@ -45,13 +45,15 @@ _EFFECT_TEXTS: Final[dict[str, tuple[str, str]]] = {
 }
 """Each effect on a pod, worded for the summary and for the table, most important first."""
 
+_AFTER: Final = "after"
+"""The name under which the only scenario appears, if options define it."""
 _EFFECT_RANK: Final = {kind: number for number, kind in enumerate(_EFFECT_TEXTS)}
 
 
 def what_if_report(answer: WhatIf, view: View = EVERYTHING) -> RenderableType:
     """Return a table of all rounds, then each scenario's changes, tiers and pods."""
     if [scenario.name for scenario in answer.scenarios] == [OPTIONS_SCENARIO]:
-        after = answer.scenarios[0].model_copy(update={"name": "after"})
+        after = answer.scenarios[0].model_copy(update={"name": _AFTER})
         answer = answer.model_copy(update={"scenarios": (after,)})
     parts: list[RenderableType] = [
         Text.assemble((answer.instance, "bold"), ": scheduling before and after a change"),
@@ -134,7 +136,8 @@ def _scheduled(plan: Plan) -> str:
 
 def _scenario_details(scenario: WhatIfScenario, view: View) -> list[RenderableType]:
     title = f": {scenario.title}" if scenario.title else ""
-    parts: list[RenderableType] = [Text(""), Text.assemble((scenario.name, "bold"), title)]
+    heading = "Changes" if scenario.name == _AFTER else scenario.name
+    parts: list[RenderableType] = [Text(""), Text.assemble((heading, "bold"), title)]
     parts += [Text(f"  {line}") for line in _direct_effects(scenario, view)]
     parts += [
         Text(line, style="bold") for line in (*map(_rollout_text, scenario.rollouts), *_conclusions(scenario))

@@ -48,7 +48,7 @@ def test_live_answer_names_unmodelled_rules(cluster):
             "NodeOverlay objects",
             "the Job field spec.tasks.topologyPolicy",
             "volcano.sh/a",
-            "Ceiling objects could not be listed; docs/live.md has the ClusterRole",
+            "Ceiling objects could not be listed; allow that in your ClusterRole (docs/live.md)",
         }
         assert "not modelled: Ceiling objects" in [
             item["cause"] for item in cluster.ask("solve")["conditions"]

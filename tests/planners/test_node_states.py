@@ -66,7 +66,7 @@ def test_shortage_names_only_the_sick_nodes_that_would_fit():
     sick = [node("big").taint(UNREACHABLE), node("small", cpu="1").taint(UNREACHABLE)]
     cause = only_cause(node("full"), replica("r", "full", "4"), *sick, pod("p").req(cpu="2"))
     assert cause.kind == "capacity"
-    assert cause.text.endswith(f"they would fit, but big is unreachable ({UNREACHABLE})")
+    assert cause.text.endswith(f"there is free capacity, but big is unreachable ({UNREACHABLE})")
 
 
 @pytest.mark.parametrize(

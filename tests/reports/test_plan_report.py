@@ -97,7 +97,9 @@ def test_unproven_plan_names_its_first_gap():
 
 def test_only_an_unproven_plan_suggests_more_time():
     tier = {"name": "scheduled[priority=0]", "sense": "max", "value": 12, "bound": 15, "proven": False}
-    assert "a longer --time-limit may narrow the gap" in report(status="FEASIBLE", tiers=[tier])
+    assert "a longer --time-limit (or --work-limit) may narrow the gap" in report(
+        status="FEASIBLE", tiers=[tier]
+    )
     assert "--time-limit" not in report()
 
 

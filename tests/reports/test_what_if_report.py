@@ -53,7 +53,7 @@ Affected pods
   shop/r   n2       -       pending after the change
 
 Why pods are pending after the change
-  2 pods: request more cpu than any of the eligible nodes has
+  2 pods: more cpu is requested than any of the eligible nodes has
     shop/p, shop/r
     shop/p needs 2 cpu; n1 has 1 allocatable
 

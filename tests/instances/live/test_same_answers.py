@@ -146,7 +146,7 @@ def test_forbidden_kind_is_a_condition_only_where_it_matters(
     cluster.versions[kind] = version
     reader, saved, _ = listed(cluster)
     assert bool(reader.forbidden) == bool(reader.notes) == is_incomplete
-    cause = f"{kind} objects could not be listed; docs/live.md has the ClusterRole"
+    cause = f"{kind} objects could not be listed; allow that in your ClusterRole (docs/live.md)"
     for objects in (saved, anonymous(saved, Anonymiser())):
         assert doubts(tmp_path, objects) == {answer: [cause] for answer in expected.split()}
 

@@ -47,7 +47,7 @@ def test_unhealthy_devices_are_the_cause_if_they_would_suffice(allocatable, capa
 @pytest.mark.parametrize("gpus, is_summed", [((1, 1), True), ((2,), False)])
 def test_cause_says_that_containers_do_not_share_a_device(gpus, is_summed):
     cause = only_cause(gpu_node("n1"), gpu_pod("p", *gpus))
-    assert ("summed over their containers" in cause.text) == is_summed
+    assert ("summed over a pod's containers" in cause.text) == is_summed
     assert ("in fewer containers" in (cause.remedy or "")) == is_summed
 
 
@@ -69,7 +69,7 @@ def test_pod_that_sets_up_a_node_is_told_to_tolerate_its_startup_taints(host_net
     tolerations = [{"key": key, "operator": "Exists"} for key in tolerated]
     operator = bare_pod("operator", 100, hostNetwork=host_network, tolerations=tolerations)
     remedy = only_cause(tainted("n1", NOT_READY, UNINITIALISED), operator).remedy
-    assert remedy.partition("let them tolerate ")[2].partition(":")[0] == missing
+    assert remedy.partition("let it tolerate ")[2].partition(":")[0] == missing
 
 
 def test_bound_pod_is_stopped_by_an_unready_node_and_not_by_its_startup_taint():

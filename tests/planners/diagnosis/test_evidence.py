@@ -79,7 +79,7 @@ def test_statuses_that_no_cluster_wrote_are_no_record(tmp_path, running):
 @pytest.mark.parametrize(
     "reason, spec, words",
     [
-        ("Insufficient cpu", {}, "each requests 100m cpu"),
+        ("Insufficient cpu", {}, "the request is 100m cpu"),
         ("node(s) didn't match Pod's node affinity/selector", {"nodeSelector": {"a": "b"}}, "require a=b"),
         ("pod has unbound immediate PersistentVolumeClaims", {"claim": "data"}, "the claim shop/data"),
     ],

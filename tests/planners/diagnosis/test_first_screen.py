@@ -1,6 +1,7 @@
 """The summary of `explain` gives the deciding fact with its numbers, and a confirmed fix."""
 
 import itertools
+import re
 import string
 
 import pytest
@@ -247,6 +248,11 @@ def test_every_rule_has_well_formed_words():
         fields = [field for text in templates for _, field, _, _ in string.Formatter().parse(text) if field]
         assert any(templates), rule
         assert all(map(str.isidentifier, fields)), rule
+
+
+def test_sentences_of_rules_suit_one_pod():
+    plural = {rule for rule, (sentence, _) in RULES.items() if re.search(r"\b(they|their|them)\b", sentence)}
+    assert plural == {"crowded", "crowded-and-blocked"}  # these describe several replicas
 
 
 def test_planners_state_facts_and_results_have_their_words():

@@ -47,7 +47,7 @@ DISK = {
     "resources": {"requests": {"storage": "1Gi"}},
 }
 CAUSES = {
-    "label rack, which their topology spread": ({"topologySpreadConstraints": [SPREAD]}, []),
+    "label rack, which the topology spread": ({"topologySpreadConstraints": [SPREAD]}, []),
     "label rack, which their pod affinity": (near("rack"), []),
     "affinity to pods with app=db": (near(HOST), []),
     "host port 80/TCP": (PORT, [bare_pod("old", 1, nodeName="n1", **PORT)]),

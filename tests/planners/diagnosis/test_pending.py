@@ -52,9 +52,14 @@ def cluster_file(tmp_path, spec, cpu=1):
 @pytest.mark.parametrize(
     "spec, cpu, kind, text",
     [
-        ("", 1, "capacity", "not enough free cpu on eligible nodes; they would fit, but old is cordoned"),
-        ("", 3, "size", "request more cpu than any of the eligible nodes has"),
-        (BY_NAME, 1, "pinned", "not enough free cpu on nodes that they name: full"),
+        (
+            "",
+            1,
+            "capacity",
+            "not enough free cpu on eligible nodes; there is free capacity, but old is cordoned",
+        ),
+        ("", 3, "size", "more cpu is requested than any of the eligible nodes has"),
+        (BY_NAME, 1, "pinned", "not enough free cpu on nodes selected by name: full"),
         ("nodeSelector: {pool: arm},", 1, "nodes", "no node matches pool=arm"),
         ("nodeSelector: {pool: old},", 1, "nodes", "all nodes with pool=old are cordoned"),
         (
@@ -63,7 +68,7 @@ def cluster_file(tmp_path, spec, cpu=1):
             "nodes",
             "taints such as gpu:NoSchedule exclude all nodes with pool=gpu",
         ),
-        (CLAIM % "data", 1, "nodes", "their volumes are in zone=c, which has no nodes"),
+        (CLAIM % "data", 1, "nodes", "the volumes are in zone=c, which has no nodes"),
         (CLAIM % "absent", 1, "rejected", "PersistentVolumeClaim shop/absent does not exist"),
         ("schedulingGates: [{name: later}],", 1, "held", "held by scheduling gate later"),
         ("schedulerName: other,", 1, "held", "no scheduler profile matches schedulerName other"),
@@ -113,7 +118,7 @@ def test_comparison_and_its_page_show_the_causes_before_the_tiers():
     result = ks.compare("why-four-wait", workers=1)
     page = Report(read_document("result", result.to_dict()), None, None, (), ignore_progress).page(None)
     for text in (str(result), page):
-        assert text.index("request more cpu than any") < text.index("Tiers, most important first")
+        assert text.index("more cpu is requested than any") < text.index("Tiers, most important first")
 
 
 def test_why_names_the_location_of_a_volume(tmp_path):

@@ -49,7 +49,7 @@ def test_scheduled_pod_in_phase_pending_is_reported_as_not_started(condition, ob
 @pytest.mark.parametrize(
     "selector, remedy",
     [
-        ({"edge": "true"}, "label the node that is meant for them: kubectl label node NODE edge=true"),
+        ({"edge": "true"}, "label the intended node: kubectl label node NODE edge=true"),
         ({"disk": "sdd"}, "check the value of disk: the nodes have 'ssd'"),
         ({"node.kubernetes.io/instance-type": "large"}, None),
     ],
@@ -78,7 +78,7 @@ def test_pods_pinned_to_full_nodes_share_a_cause_that_names_the_nodes():
         pinned = bare_pod(f"agent-{name}", 100, nodeSelector={HOST: name})
         objects += [node(name, 1), bare_pod(f"big-{name}", 1000, nodeName=name), pinned]
     cause = only_cause(objects)
-    assert cause.text == "not enough free cpu on nodes that they name: n1, n2"
+    assert cause.text == "not enough free cpu on nodes selected by name: n1, n2"
     assert "enlarge the node" in cause.remedy
 
 
