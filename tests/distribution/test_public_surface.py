@@ -1,33 +1,24 @@
 """Flags, Python names, JSON fields, metrics and stored files of every release keep working.
 
 Each folder of data/compat was recorded with the release that it is named after. Do not regenerate them.
+`support.record_release` records a new one.
 """
 
 import inspect
 import json
 import re
 from enum import EnumType
-from importlib import import_module
 from pathlib import Path
 
 import pytest
 import yaml
 from click.testing import CliRunner
 from support.paths import ROOT
-from support.stored_files import COMPAT, RELEASES, copy_stored_files
+from support.public_surface import SURFACES, fields, recorded, resolve, value_at
+from support.stored_files import RELEASES, copy_stored_files
 
+from kubestow import __version__
 from kubestow.cli import main
-
-SURFACES = {release: json.loads((COMPAT / release / "surface.json").read_text()) for release in RELEASES}
-"""What each release added to the earlier ones, or changed, in four sections:
-
-commands    command name -> {"flags": [{"names", "value": whether it takes one, "choices", "required"}]}
-python      "module:attribute" -> [[parameter name, parameter kind, is required]], or null if only the
-            attribute's existence is recorded
-metrics     metric name -> {"type", "labels"}
-uses        [{"run": a command line, "fields": the paths in its JSON output, "values": {path: value}}];
-            a use without "fields" only has to succeed. Each release repeats the uses of its own files
-"""
 
 VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
@@ -36,11 +27,6 @@ def run(line, code=0):
     result = CliRunner().invoke(main, line.split())
     assert result.exit_code == code, result.output
     return result
-
-
-def recorded(section):
-    """Return the names and records of one section of all releases, oldest first."""
-    return [item for surface in SURFACES.values() for item in surface[section].items()]
 
 
 @pytest.fixture
@@ -66,6 +52,7 @@ def test_every_release_in_the_changelog_is_recorded():
     released = re.findall(r"(?m)^## (\d\S+)", (ROOT / "CHANGELOG.md").read_text())
     assert released
     assert set(released) <= set(RELEASES)
+    assert released[0] == __version__
 
 
 @pytest.mark.parametrize("name", dict(recorded("commands")))
@@ -83,23 +70,6 @@ def test_released_flags_are_accepted(name):
             options[flag].process_value(command.context_class(command), choice)
         assert old.get("required") or not options[flag].required, flag
     assert {flag for flag, option in options.items() if option.required} <= dict(old_flags).keys()
-
-
-def resolve(name):
-    """Return the object that a name such as "kubestow:Advice.to_dict" refers to; raise if it is gone.
-
-    A part that ends in "()" is a builder function, as in "kubestow:pod().anti". It is called with an
-    arbitrary name to get the builder.
-    """
-    module, _, path = name.partition(":")
-    target = import_module(module)
-    for part in path.split("."):
-        if part in getattr(target, "__dataclass_fields__", ()):
-            return None  # the field exists, but only instances are sure to have it as an attribute
-        target = getattr(target, part.removesuffix("()"))
-        if part.endswith("()"):
-            target = target("x")
-    return target
 
 
 @pytest.mark.filterwarnings("ignore::pydantic.PydanticDeprecationWarning")
@@ -120,30 +90,6 @@ def test_released_names_and_parameters_exist(release):
             if kind in ("POSITIONAL_ONLY", "POSITIONAL_OR_KEYWORD", "VAR_POSITIONAL"):
                 assert list(parameters).index(parameter) == position, name
                 assert parameters[parameter].kind.name == kind, name
-
-
-def fields(value, path=""):
-    """Yield the path of everything in a JSON value, such as ".tiers[].name"."""
-    yield path
-    if isinstance(value, dict):
-        for key, item in value.items():
-            yield from fields(item, f"{path}.{key}")
-    elif isinstance(value, list):
-        for item in value:
-            yield from fields(item, f"{path}[]")
-
-
-def value_at(document, path):
-    """Return the value at a dotted path, in the form in which `SURFACES` records it.
-
-    A list of tiers is recorded as {name: value} without the zeros, so that a new tier breaks nothing.
-    """
-    value = document
-    for key in path.split("."):
-        value = value[key]
-    if path.endswith("tiers"):
-        return {tier["name"]: tier["value"] for tier in value if tier["value"]}
-    return value
 
 
 @pytest.mark.parametrize(
