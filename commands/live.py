@@ -27,7 +27,7 @@ live_options = options(
     click.option(
         "--live",
         is_flag=True,
-        help="Read kubectl's current cluster instead of an INSTANCE (docs/live.md).",
+        help="Read kubectl's current cluster instead of files (docs/live.md).",
     ),
     cluster_options,
     kinds_option,

@@ -23,13 +23,14 @@ from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
 from .definitions.arrays import Ints
+from .definitions.plugin_reads import has_unlisted_filter
 from .dra.index import device_index
 from .dra.pod_claims import UnusableClaimError
 from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
-from .index.signature import claims_as_written, common_signature, individual_signature
+from .index.signature import WholePodKeys, claims_as_written, common_signature, individual_signature
 from .volumes.signature import VolumeSignatures
 
 if TYPE_CHECKING:
@@ -101,6 +102,8 @@ class _CountClasses:
     def __init__(self, cluster: Cluster) -> None:
         self.first_pods: list[int] = []
         self._label_usage = LabelUsage(cluster)
+        # Users' filters keep their documented classes, on which stored certificates depend.
+        self._whole_pods = WholePodKeys(cluster.first_replica) if has_unlisted_filter(built_in=True) else None
         self._label_classes: list[LabelClass] = []
         self._label_class_of_count_class: list[int] = []
         self._label_numbers: dict[Hashable, int] = {}
@@ -115,7 +118,8 @@ class _CountClasses:
         annotations = (
             frozenset(info.pod.metadata.annotations.items()) if self._label_usage.reads_all else None
         )
-        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations)
+        whole_pod = self._whole_pods and self._whole_pods.of(info.index, info.pod)
+        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations, whole_pod)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
             info.label_class = replica.label_class
@@ -123,7 +127,7 @@ class _CountClasses:
             return
 
         labels = self._label_usage.key(info.namespace, info.labels)
-        info.label_class = _number_in(self._label_numbers, (labels, annotations))
+        info.label_class = _number_in(self._label_numbers, (labels, annotations, whole_pod))
         if info.label_class == len(self._label_classes):  # a new label class
             self._label_classes.append(LabelClass(info.namespace, info.labels))
 

@@ -90,6 +90,8 @@ def check_factories(
                 can = "cannot" if is_declared else "can"
                 claim = "it does" if is_declared else "it does not"
                 raise RegistryError(f"FACTORIES: {name} {can} {what}, but its entry in PLUGINS says {claim}")
+        if PRE_FILTER in points and FILTER not in plugins[name].points:
+            raise RegistryError(f"PLUGINS: {name} would never reject a node; add FILTER to its entry")
 
 
 check_factories(PLUGINS, FACTORIES)

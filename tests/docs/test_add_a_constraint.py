@@ -23,11 +23,13 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER
-from kubestow.framework.definitions.registry import PluginEntry
+from kubestow.framework.definitions.registry import PluginEntry, RegistryError
 from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
 from kubestow.framework.plugins.base import StaticFilter
 from kubestow.framework.runs.explain import explain
+from kubestow.models.kubernetes.pod import Container
+from kubestow.models.kubernetes.volumes import Volume
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.solution import Component
 from kubestow.solver.ordering.components import Relations
@@ -218,6 +220,55 @@ def test_new_filter_tells_pods_apart_by_any_metadata(attested, field):
     pods = [marked(pod("p").req(cpu="1"), field, "secure"), pod("q").req(cpu="1"), pod("r").req(cpu="1")]
     plan = ks.solve(ks.cluster(node("a", cpu="2"), *pods), workers=1).plan
     assert (placed(plan), plan.status) == ({"q": "a", "r": "a"}, "OPTIMAL")
+
+
+def with_spec(builder, **fields):
+    item = builder.build()
+    return item.model_copy(update={"spec": item.spec.model_copy(update=fields)})
+
+
+SMALL_POD = pod("p").req(cpu="1")
+LIMITED = Container.model_validate(
+    {"name": "c", "resources": {"requests": {"cpu": "1"}, "limits": {"cpu": "9"}}}
+)
+
+
+@pytest.mark.parametrize(
+    "special, reads",
+    [
+        (SMALL_POD.owned("Job/j"), lambda pod: pod.metadata.owner_references),
+        (with_spec(SMALL_POD, host_network=True), lambda pod: pod.spec.host_network),
+        (
+            with_spec(
+                SMALL_POD,
+                containers=(
+                    LIMITED.model_copy(update={"image": SMALL_POD.build().spec.containers[0].image}),
+                ),
+            ),
+            lambda pod: pod.spec.containers[0].resources.limits,
+        ),
+        (
+            with_spec(SMALL_POD, volumes=(Volume.model_validate({"name": "v", "hostPath": {"path": "/"}}),)),
+            lambda pod: pod.spec.volumes,
+        ),
+    ],
+    ids=["owner", "spec", "nested field", "volume"],
+)
+@pytest.mark.parametrize("attested", ["built in"], indirect=True)
+def test_new_filter_tells_pods_apart_by_any_field(attested, monkeypatch, special, reads):
+    def verdicts(self, i):
+        return np.full(self.cluster.n_nodes, bool(reads(self.cluster.pods[i].pod)), np.uint8)
+
+    monkeypatch.setattr(FACTORIES[Attested.name], "verdicts", verdicts)
+    pods = special, pod("q").req(cpu="1"), pod("r").req(cpu="1")
+    plan = ks.solve(ks.cluster(node("a", cpu="2"), *pods), workers=1).plan
+    assert (placed(plan), plan.status) == ({"q": "a", "r": "a"}, "OPTIMAL")
+
+
+def test_filter_that_is_registered_only_for_pre_filter_is_refused():
+    entry = PluginEntry(Attested.name, frozenset({PRE_FILTER}), hints=False)
+    with pytest.raises(RegistryError, match="add FILTER to its entry"):
+        check_factories({entry.name: entry}, {entry.name: Attested})
 
 
 @pytest.mark.parametrize("field", ["labels", "annotations"])

@@ -125,7 +125,7 @@ def test_every_encoder_of_a_kubernetes_rule_documents_its_source():
     for encoder in ENCODERS:
         module = sys.modules[encoder.encode.__module__]
         # An encoder that only adds tiers has no counterpart in kube-scheduler to cite.
-        only_adds_tiers = encoder.encode.__doc__.startswith("Register")  # as in "Register the tier ..."
+        only_adds_tiers = (encoder.encode.__doc__ or "").startswith("Register")  # "Register the tier"
         assert only_adds_tiers or "Source" in module.__doc__, module.__name__
 
 

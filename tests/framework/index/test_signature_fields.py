@@ -2,16 +2,21 @@
 
 import ast
 import inspect
+from pathlib import Path
 
 import pytest
-from support.paths import DATA, ROOT
+from support.paths import ROOT
 
 from kubestow.framework.cycle.node_rules import READ_ONLY_NODE_RULES
-from kubestow.framework.definitions.plugin_reads import READ_ONLY_SELECTED_LABELS
+from kubestow.framework.definitions.default_plugins import PLUGINS
+from kubestow.framework.definitions.plugin_reads import READ_ONLY_CLASS_FIELDS
 from kubestow.framework.plugins import FACTORIES
 from kubestow.models.kubernetes.pod import PodSpec
 
-PLUGINS = sorted([*(ROOT / "framework/plugins").rglob("*.py"), DATA / "toy_family/static_plugin.py"])
+UNLISTED = {Path(inspect.getfile(FACTORIES[name])) for name in PLUGINS.keys() - READ_ONLY_CLASS_FIELDS}
+FILES = sorted(
+    path for path in (ROOT / "framework/plugins").rglob("*.py") if not any(map(path.samefile, UNLISTED))
+)
 # These are read before a pod enters the queue, which no class shares.
 READ_FOR_EACH_POD = {"scheduling_gates"}
 # The plugins that read labels, only by the input's selectors and topology keys.
@@ -40,7 +45,7 @@ def fields_outside_node_rules(source):
     return (attributes(source) & pod_fields) - IN_NODE_RULES - {"volumes"}  # pods with volumes share nothing
 
 
-@pytest.mark.parametrize("path", PLUGINS, ids=lambda path: path.stem)
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
 def test_plugin_reads_only_what_classes_distinguish(path):
     assert not fields_outside_classes(path.read_text()), "add these fields to common_signature"
 
@@ -52,11 +57,11 @@ def test_filter_that_shares_results_reads_only_node_rules(plugin):
     assert not fields_outside_node_rules(source_of(plugin)) - allowed, "remove it from READ_ONLY_NODE_RULES"
 
 
-@pytest.mark.parametrize("plugin", sorted(READ_ONLY_SELECTED_LABELS & FACTORIES.keys()))
+@pytest.mark.parametrize("plugin", sorted(READ_ONLY_CLASS_FIELDS & FACTORIES.keys()))
 def test_listed_plugin_reads_no_other_metadata(plugin):
     allowed = {"labels"} if plugin in NODE_LABEL_READERS | POD_LABEL_READERS else set()
     metadata = attributes(source_of(plugin)) & {"labels", "annotations", "node_info"}
-    assert not metadata - allowed, "remove it from READ_ONLY_SELECTED_LABELS"
+    assert not metadata - allowed, "remove it from READ_ONLY_CLASS_FIELDS"
 
 
 def test_filter_on_a_field_that_classes_ignore_is_noticed():
