@@ -1,6 +1,7 @@
 """Timing against another kubestow version that is installed in its own environment."""
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -78,7 +79,7 @@ def export_earlier_commit(folder, commits):
     folder.mkdir()
     subprocess.run(["tar", "x", "-C", folder], input=archive.stdout, check=True)
     version = folder / "__init__.py"
-    version.write_text(version.read_text().replace(f'"{__version__}"', '"0.0.9"'))
+    version.write_text(re.sub(r"(?m)^__version__ = .*", '__version__ = "0.0.9"', version.read_text()))
     return folder
 
 

@@ -80,7 +80,11 @@ def test_statuses_that_no_cluster_wrote_are_no_record(tmp_path, running):
     "reason, spec, words",
     [
         ("Insufficient cpu", {}, "the request is 100m cpu"),
-        ("node(s) didn't match Pod's node affinity/selector", {"nodeSelector": {"a": "b"}}, "require a=b"),
+        (
+            "node(s) didn't match Pod's node affinity/selector",
+            {"nodeSelector": {"a": "b"}},
+            "with a=b is required",
+        ),
         ("pod has unbound immediate PersistentVolumeClaims", {"claim": "data"}, "the claim shop/data"),
     ],
 )

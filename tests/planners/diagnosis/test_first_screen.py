@@ -263,7 +263,9 @@ def test_planners_state_facts_and_results_have_their_words():
         drain_module.drain(snapshot, ["a"], drain_module.DrainOptions()),
         ks.drain(snapshot, ["a"]).answer,
     ):
-        assert answer.obstacles[0].causes[0].text == "request more cpu than any of the eligible nodes has"
+        assert (
+            answer.obstacles[0].causes[0].text == "more cpu is requested than any of the eligible nodes has"
+        )
 
 
 def test_fix_covers_equal_bare_pods_and_omits_the_commands_that_recreate_them():

@@ -48,7 +48,7 @@ DISK = {
 }
 CAUSES = {
     "label rack, which the topology spread": ({"topologySpreadConstraints": [SPREAD]}, []),
-    "label rack, which their pod affinity": (near("rack"), []),
+    "label rack, which the pod affinity": (near("rack"), []),
     "affinity to pods with app=db": (near(HOST), []),
     "host port 80/TCP": (PORT, [bare_pod("old", 1, nodeName="n1", **PORT)]),
     "ResourceClaimTemplate default/t": (
