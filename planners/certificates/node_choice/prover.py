@@ -11,7 +11,7 @@ from ....models.results.consolidation import Consolidation
 from ....models.results.provision import Provision
 from ....models.results.rebalance import Rebalance
 from ....solver.deadline import Deadline, OutOfTime, monotonic
-from ....solver.failures import containing_errors
+from ....solver.failures import collected_notes, containing_errors
 from ..search import BranchAndBound
 from .verifier import ChoiceVerifier, cost_of
 from .veto import Proposal, proposals
@@ -71,6 +71,7 @@ def with_certificates(
         if len(verifier.model.replacement_by_pod) != n_movable:
             raise InvalidCertificate("the premises do not reproduce the round")
         for tier in tiers:
+            is_in_doubt = False
             if tier.name in wanted and verifier.knows(tier):
                 target, share = cost_of(tier, tier.value), 1 if tier.name == wanted[-1] else 0.6
                 if cases := BranchAndBound(verifier, tier.name, target, deadline.fraction(share)).prove(()):
@@ -78,10 +79,13 @@ def with_certificates(
                         tier=tier.name, relaxation=NODE_CHOICE, cases=tuple(cases)
                     )
                 else:
-                    answers = map(try_proposal, proposals(verifier.model, tier.name, target, veto_deadline))
-                    if (better := next(filter(None, answers), None)) is not None:
-                        return with_certificates(better, snapshot, premises, n_movable, time_limit)
-            unchecked.discard(tier.name)
+                    for proposal in proposals(verifier.model, tier.name, target, veto_deadline):
+                        if (better := try_proposal(proposal)) is not None:
+                            return with_certificates(better, snapshot, premises, n_movable, time_limit)
+                        # After an internal error, the trial may have failed because a model is wrong.
+                        is_in_doubt = bool(collected_notes())
+            if not is_in_doubt:
+                unchecked.discard(tier.name)
             verifier.assume_tier_value(tier)
     marks: dict[str, dict[str, Any]] = {name: {"checked": False} for name in unchecked}
     marks |= {name: {"proof": "certified"} for name in certificates}

@@ -10,8 +10,9 @@ from kubestow.planners.capacity import fit
 from kubestow.planners.capacity.consolidate import search as consolidation_search
 from kubestow.planners.capacity.provision import search as provision_search
 from kubestow.planners.certificates.node_choice import prover
+from kubestow.planners.certificates.node_choice.veto import Proposal
 from kubestow.planners.disruption.rebalance import search as move_search
-from kubestow.solver.failures import STRICT_ENV_VAR
+from kubestow.solver.failures import STRICT_ENV_VAR, report
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.bound import Bound, Source, tiers_of
 from kubestow.solver.plans.objective import ObjectiveVector, TierValue
@@ -73,6 +74,22 @@ def test_planner_says_that_a_proof_is_unchecked(planner, monkeypatch):
     assert tier_of(advice, name).checked is False
     assert "proven optimal (unchecked)" in str(advice)
     assert "proven (solver only, unchecked)" in str(advice)
+
+
+@pytest.mark.parametrize("planner", PLANNERS)
+@pytest.mark.parametrize("errors, checked", [([], None), (["internal error: a model is wrong"], False)])
+def test_failed_challenge_confirms_a_proof_only_without_internal_errors(
+    planner, errors, checked, monkeypatch
+):
+    def proposals(program, *_):
+        report(errors)
+        yield Proposal((0,) * len(program.premises.stock), frozenset(), {})  # no better than the answer
+
+    monkeypatch.setattr(prover.BranchAndBound, "prove", lambda *_: None)
+    monkeypatch.setattr(prover, "proposals", proposals)
+    run, name, optimum = PLANNERS[planner]
+    tier = tier_of(run(), name)
+    assert (tier.value, tier.proven, tier.checked) == (optimum, True, checked)
 
 
 def test_fit_says_that_a_proof_is_unchecked(monkeypatch):
