@@ -32,7 +32,7 @@ INADMISSIBLE: Final = (
     "group that must be evicted as a whole"
 )
 
-_MORE_TIME: Final = "a longer --time-limit (or --work-limit) may narrow the gap; loading does not count"
+_MORE_TIME: Final = "a longer --time-limit (or --work-limit) may narrow the gap; it excludes loading"
 _MAX_MESSAGES: Final = 3
 """With more distinct scheduler messages than this, only the summary of root causes is shown."""
 
