@@ -184,7 +184,8 @@ def tier(
         The tier that this one precedes, or `scheduled`, `violations` or `evicted` for the first tier of that
         kind. By default it comes last.
     traits : callable, optional
-        Returns what `value` reads of a pod besides labels, annotations and scheduling fields.
+        Returns what `value` distinguishes of replicas, such as whether a name ends in 0. Replicas with equal
+        traits stay together, which is faster. By default, they part by each field that `value` reads.
     """
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z][\w.-]*", name):
         raise ExtensionError(f"tier {name!r}: its name must be one word, such as onSpot")

@@ -14,7 +14,6 @@ import numpy as np
 from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.signature import signature
-from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets
@@ -30,7 +29,7 @@ from .devices.build import device_problem
 from .family import no_limit
 from .node_limits import NodeLimitsPool
 from .problem import PodClass, Problem, by_node
-from .victim_classes import moving_classes, preemptible_classes, tier_traits
+from .victim_classes import moving_classes, preemptible_classes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable
@@ -112,14 +111,13 @@ def _refined_class_key(
     # Each of these two sets has its own tier (`encoders.scheduled`).
     queried = cluster.queried_pods
     protected = cluster.protected_pods
-    if not (queried or protected or move_keys or weights or custom_tiers(cluster)):
+    if not (queried or protected or move_keys or weights):
         return class_key
     return lambda i: (
         i in queried,
         i in protected,
         move_keys.get(i),
         weights.get(i),
-        tier_traits(cluster, i),
         class_key(i),
     )
 

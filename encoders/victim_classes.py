@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.preferences import occupancy_test
 from ..framework.rules.budgets import charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
@@ -21,7 +20,6 @@ from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
 from ..framework.state.nominations import pod_priorities
 from ..models.checkpoints import checkpoint, with_checkpoints
-from ..models.extensions import attributed
 from ..models.kubernetes.queueing import UNQUEUED
 from .problem import VictimClass
 
@@ -49,12 +47,6 @@ class _PreemptorReach(NamedTuple):
     queue_classes: set[str]  # the queue classes that some pending pod may preempt
 
 
-def tier_traits(cluster: Cluster, i: int) -> Hashable:
-    """Return the further fields of pod i that custom tiers read."""
-    tiers = custom_tiers(cluster).values()
-    return tuple([attributed(f"tier {t.name}", t.traits)(cluster.pods[i]) for t in tiers if t.traits])
-
-
 def preemptible_classes(
     cluster: Cluster, state: State, preemptors: Iterable[tuple[int, Bools]], listener: ProgressListener
 ) -> tuple[VictimClass, ...]:
@@ -64,7 +56,6 @@ def preemptible_classes(
     """
     victims = _preemptible_pods(cluster, state, _preemptor_reach(cluster, preemptors))
     claims, is_occupying = _reserved_claims(state), occupancy_test(cluster)
-    has_custom_tiers = bool(custom_tiers(cluster))
 
     def charged_pdbs(i: int) -> tuple[int, ...]:
         return () if cluster.pods[i].terminating else tuple(charged_budgets(cluster, i))
@@ -78,7 +69,6 @@ def preemptible_classes(
             is_occupying(i),
             min_preemptor_priority(cluster, i),
             claims.get(i, ()),
-            has_custom_tiers and tier_traits(cluster, i),
         )
 
     # `cls` covers a pod's priority, usage and guard. Most victims are the only one of theirs on their node.

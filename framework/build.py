@@ -8,6 +8,8 @@ Plugins compute their results once per group instead of once per pod. Each pod g
 - `cls`, the *class*: pods that are also equivalent for every filter and score;
 - `cls_ignoring_claims`: the same as `cls`, except that the content of ResourceClaims is ignored.
 
+Users' plugins and tiers may tell further pods apart (`classes`), which splits all four.
+
 This step is outside the `index` package because classes depend on volume requirements, which are in a higher
 layer.
 """
@@ -22,19 +24,19 @@ from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
+from .classes.plugin_keys import plugin_keys
 from .definitions.arrays import Ints
-from .definitions.plugin_reads import has_unlisted_filter
 from .dra.index import device_index
 from .dra.pod_claims import UnusableClaimError
 from .index.cluster import Cluster
 from .index.label_usage import LabelUsage
 from .index.matchers import LabelClass, MatcherIndex
 from .index.podinfo import PodInfo
-from .index.signature import WholePodKeys, claims_as_written, common_signature, individual_signature
+from .index.signature import claims_as_written, common_signature, individual_signature
 from .volumes.signature import VolumeSignatures
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable
+    from collections.abc import Hashable, Sequence
 
 # The number of pods between two progress reports.
 _PODS_PER_REPORT: Final = 1024
@@ -55,12 +57,17 @@ def build_cluster(
     """
     with bulk_allocation():
         cluster = Cluster(snapshot, watch, like=like)
-        classify(cluster, watch)
+        classify(cluster, watch, asks_plugins=True)
     return cluster
 
 
-def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> None:
-    """Assign the group numbers of all pods, and index the count classes by their labels."""
+def classify(
+    cluster: Cluster, watch: ProgressListener = ignore_progress, *, asks_plugins: bool = False
+) -> None:
+    """Assign the group numbers of all pods, and index the count classes by their labels.
+
+    Without `asks_plugins`, the caller must keep apart the pods that users' code distinguishes.
+    """
     count_classes = _CountClasses(cluster)
     signatures = _Signatures(cluster)
     claimless_signatures = []
@@ -71,8 +78,23 @@ def classify(cluster: Cluster, watch: ProgressListener = ignore_progress) -> Non
         count_classes.assign(info)
         info.signature, without_claims = signatures.of(info)
         claimless_signatures.append(without_claims)
+    _number_classes(cluster, count_classes, claimless_signatures)
+    for info in cluster.pods:
+        info.certificate_class = info.cls_ignoring_claims
+        info.certificate_label_class = info.label_class
+    if asks_plugins and (keys := plugin_keys(cluster)) is not None:
+        count_classes = _CountClasses(cluster, keys)
+        for info in cluster.pods:
+            count_classes.assign(info)
+        _number_classes(cluster, count_classes, claimless_signatures)
     cluster.parse_cache.release_inherited()
     cluster.first_replica.clear()
+
+
+def _number_classes(
+    cluster: Cluster, count_classes: "_CountClasses", claimless_signatures: list[int]
+) -> None:
+    """Index the count classes, and combine them with the signatures into classes."""
     cluster.count_class_representatives = count_classes.first_pods
     cluster.count_class_of = np.array([info.count_class for info in cluster.pods], dtype=np.int64)
     cluster.matchers = count_classes.matcher_index()
@@ -97,13 +119,15 @@ def _number_in(numbers: "dict[Hashable, int]", key: "Hashable") -> int:
 
 
 class _CountClasses:
-    """Numbers the label classes and count classes. `first_pods` lists the first pod of each count class."""
+    """Numbers the label classes and count classes. `first_pods` lists the first pod of each count class.
 
-    def __init__(self, cluster: Cluster) -> None:
+    Pods with different `keys` get different numbers.
+    """
+
+    def __init__(self, cluster: Cluster, keys: "Sequence[Hashable] | None" = None) -> None:
         self.first_pods: list[int] = []
         self._label_usage = LabelUsage(cluster)
-        # Users' filters keep their documented classes, on which stored certificates depend.
-        self._whole_pods = WholePodKeys(cluster.first_replica) if has_unlisted_filter(built_in=True) else None
+        self._keys = keys
         self._label_classes: list[LabelClass] = []
         self._label_class_of_count_class: list[int] = []
         self._label_numbers: dict[Hashable, int] = {}
@@ -118,8 +142,8 @@ class _CountClasses:
         annotations = (
             frozenset(info.pod.metadata.annotations.items()) if self._label_usage.reads_all else None
         )
-        whole_pod = self._whole_pods and self._whole_pods.of(info.index, info.pod)
-        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations, whole_pod)
+        key = None if self._keys is None else self._keys[info.index]
+        object_ids = (info.namespace, id(info.labels), id(info.terms), info.ports, annotations, key)
         replica = self._pod_by_object_ids.setdefault(object_ids, info)
         if replica is not info:
             info.label_class = replica.label_class
@@ -127,7 +151,7 @@ class _CountClasses:
             return
 
         labels = self._label_usage.key(info.namespace, info.labels)
-        info.label_class = _number_in(self._label_numbers, (labels, annotations, whole_pod))
+        info.label_class = _number_in(self._label_numbers, (labels, annotations, key))
         if info.label_class == len(self._label_classes):  # a new label class
             self._label_classes.append(LabelClass(info.namespace, info.labels))
 

@@ -384,11 +384,11 @@ class IndexUpdater:
                 state.nominate(i, nominated)
 
     def _annotated_class(self, slot: Slot, pod: Pod) -> int:
-        """Return a class for a pod's shape and annotations, which users' plugins may read.
+        """Return a class of the pod's own, because users' plugins may read any of its fields.
 
-        Annotations are no part of the shape, because each arrival has its own and would cause a rebuild.
+        Names and annotations are no part of the shape, because each arrival would then cause a rebuild.
         """
-        key = id(slot.shape_slots), frozenset(pod.metadata.annotations.items())
+        key = id(slot.shape_slots), identity(pod), pod.key, frozenset(pod.metadata.annotations.items())
         if len(self._class_numbers) > len(self._slots) + _MAX_UNUSED_CLASSES:
             self._stale = True  # a rebuild drops the results of classes that are gone
         return self._class_numbers.setdefault(key, self._first_class_number + len(self._class_numbers))

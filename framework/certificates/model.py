@@ -154,7 +154,7 @@ class NodeModel:
                 pod in cluster.protected_pods,
                 group and group.index,
             )
-            key = (info.cls_ignoring_claims, objective, self.amounts[pod].tobytes(), mask_numbers[id(mask)])
+            key = (info.certificate_class, objective, self.amounts[pod].tobytes(), mask_numbers[id(mask)])
             classes[key].append(pod)
         return list(classes.values())
 

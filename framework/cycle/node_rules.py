@@ -5,32 +5,15 @@ Most filters read none of these. A cluster can have as many classes of pods as p
 """
 
 from collections.abc import Hashable
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 from ...models.extensions import ACTIVE
-from ..definitions import names
 from ..index.caches import Dependency, cached
 from ..index.declared_features import required_features
 from ..volumes.pod_volumes import NOTHING, uses_of
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
-
-READ_ONLY_NODE_RULES: Final = frozenset(
-    {
-        names.NODE_UNSCHEDULABLE,
-        names.NODE_NAME,
-        names.TAINT_TOLERATION,
-        names.NODE_AFFINITY,
-        names.NODE_DECLARED_FEATURES,
-        names.NODE_PORTS,
-        names.VOLUME_RESTRICTIONS,
-        names.NODE_VOLUME_LIMITS,
-        names.VOLUME_BINDING,
-        names.VOLUME_ZONE,
-    }
-)
-"""The filters that treat pods with equal node rules alike."""
 
 
 def node_rules_key(cluster: "Cluster", i: int) -> int:

@@ -21,6 +21,7 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
+from ..definitions.plugin_reads import reads_only_node_rules, unrestricted_plugins
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
 from ..index.caches import Dependency, cached, recently_used
@@ -39,7 +40,7 @@ from .class_view import ClassView, ClassViews
 from .cycle_state import CachedPreFilter, CycleState, PluginOrder
 from .filter_result import STATUS_OUTSIDE, FilterResult, FilterRun, StaticResult
 from .node_filter import NodeFilter
-from .node_rules import READ_ONLY_NODE_RULES, node_rules_key
+from .node_rules import node_rules_key
 from .nominated_pods import RelevantPods, verdicts_after
 from .static_masks import StaticMasks
 
@@ -107,6 +108,8 @@ class Framework:
             LostScore(cluster, p.name) if p.name in without_score_state else p for p in plugins_at(SCORE)
         )
         self._filters = [p for p in filters if isinstance(p, FilterPlugin)]
+        unrestricted = unrestricted_plugins()
+        self._unrestricted_filters = [p for p in self._filters if p.name in unrestricted]
         self._sequential_filters = {p for p in self._filters if p.skips_rejected_nodes}
         self._scores = [p for p in scorers if isinstance(p, ScorePlugin) and p.scores]
         self._binding = Binding(cluster, profile)
@@ -123,7 +126,7 @@ class Framework:
         self._static_masks = StaticMasks(
             cluster, self._binding, self._pre_filter_order, self._filters, self._pre_filters
         )
-        self._sharing = [p for p in self._pre_filter_order if p.name in READ_ONLY_NODE_RULES]
+        self._sharing = [p for p in self._pre_filter_order if reads_only_node_rules(p.name)]
         self._not_sharing = [p for p in self._pre_filter_order if p not in self._sharing]
         self._nothing_cached = CachedPreFilter({}, PluginOrder(self._pre_filter_order, self._filters))
         self._pre_filters_by_node_rules: dict[int, CachedPreFilter] = {}
@@ -295,6 +298,16 @@ class Framework:
                 if verdict := plugin.check_exactly(fork):
                     return plugin.status(fork, verdict)
         return (self._binding.may_fail and self._binding.error(state, i)) or SUCCESS
+
+    def verify_node(self, state: "State", i: int, n: int) -> Status:
+        """Return `filter_node`, but ask users' filters about pod i itself, whatever its class is."""
+        for plugin in self._unrestricted_filters:
+            data = plugin.verdicts(i) if isinstance(plugin, StaticFilter) else plugin.pre_filter(state, i)
+            if isinstance(data, Status):
+                return data
+            if data is not None and (verdict := plugin.check_exactly(fork := plugin.fork(data, state, i, n))):
+                return plugin.status(fork, verdict)
+        return self.filter_node(state, i, n)
 
     def bindable(self, state: "State", i: int, *, nominated: bool = False) -> Ints:
         """Return the nodes to which pod i may be bound now; `nominated` as in `filter_all`."""

@@ -10,11 +10,12 @@ from typing import TYPE_CHECKING, cast
 import numpy as np
 
 from ..definitions.arrays import ArrayPool, Bools
+from ..definitions.plugin_reads import reads_only_node_rules
 from ..definitions.status import Status
 from ..plugins import FilterPlugin, StaticFilter
 from ..plugins.node_affinity import NodeAffinity
 from .binding import Binding
-from .node_rules import READ_ONLY_NODE_RULES, node_rules_key
+from .node_rules import node_rules_key
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 class StaticMasks:
     """The feasible nodes of each pod class.
 
-    Classes with equal node rules (`node_rules`) share the results of the filters in `READ_ONLY_NODE_RULES`.
+    Classes with equal node rules (`node_rules`) share the results of the filters that read only those.
 
     Parameters
     ----------
@@ -47,7 +48,7 @@ class StaticMasks:
     ) -> None:
         self._cluster = cluster
         self._binding = binding
-        self._sharing = [p for p in order if p.name in READ_ONLY_NODE_RULES]
+        self._sharing = [p for p in order if reads_only_node_rules(p.name)]
         self._not_sharing = [
             p
             for p in order

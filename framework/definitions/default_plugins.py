@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import Final
 
 from . import names
-from .registry import PluginEntry, by_name, check_points
+from .registry import PluginEntry, Reads, by_name, check_points
 
 PRE_ENQUEUE: Final = "pre_enqueue"
 QUEUE_SORT: Final = "queue_sort"
@@ -43,69 +43,103 @@ POINTS: Final = (
 PLUGINS: Final[dict[str, PluginEntry]] = by_name(
     "PLUGINS",
     (
-        PluginEntry(names.SCHEDULING_GATES, frozenset({PRE_ENQUEUE}), hints=True),
-        PluginEntry(names.PRIORITY_SORT, frozenset({QUEUE_SORT}), hints=False),
-        PluginEntry(names.NODE_UNSCHEDULABLE, frozenset({FILTER}), hints=True),
-        PluginEntry(names.NODE_NAME, frozenset({FILTER}), hints=True),
-        PluginEntry(names.TAINT_TOLERATION, frozenset({FILTER, PRE_SCORE, SCORE}), hints=True, weight=3),
+        PluginEntry(names.SCHEDULING_GATES, frozenset({PRE_ENQUEUE}), hints=True, reads=Reads.CLASS_FIELDS),
+        PluginEntry(names.PRIORITY_SORT, frozenset({QUEUE_SORT}), hints=False, reads=Reads.CLASS_FIELDS),
+        PluginEntry(names.NODE_UNSCHEDULABLE, frozenset({FILTER}), hints=True, reads=Reads.NODE_RULES),
+        PluginEntry(names.NODE_NAME, frozenset({FILTER}), hints=True, reads=Reads.NODE_RULES),
+        PluginEntry(
+            names.TAINT_TOLERATION,
+            frozenset({FILTER, PRE_SCORE, SCORE}),
+            hints=True,
+            reads=Reads.NODE_RULES,
+            weight=3,
+        ),
         PluginEntry(
             names.NODE_AFFINITY,
             frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}),
             hints=True,
+            reads=Reads.NODE_RULES,
             weight=2,
             stateless=frozenset({FILTER, SCORE}),
         ),
-        PluginEntry(names.NODE_PORTS, frozenset({PRE_FILTER, FILTER}), hints=True),
+        PluginEntry(names.NODE_PORTS, frozenset({PRE_FILTER, FILTER}), hints=True, reads=Reads.NODE_RULES),
         PluginEntry(
             names.NODE_RESOURCES_FIT,
             frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}),
             hints=True,
+            reads=Reads.CLASS_FIELDS,
             weight=1,
             stateless=frozenset({SCORE}),
         ),
-        PluginEntry(names.VOLUME_RESTRICTIONS, frozenset({PRE_FILTER, FILTER}), hints=True),
+        PluginEntry(
+            names.VOLUME_RESTRICTIONS, frozenset({PRE_FILTER, FILTER}), hints=True, reads=Reads.NODE_RULES
+        ),
         PluginEntry(
             names.NODE_VOLUME_LIMITS,
             frozenset({PRE_FILTER, FILTER}),
             hints=True,
+            reads=Reads.NODE_RULES,
             stateless=frozenset({FILTER}),
         ),
         PluginEntry(
             names.VOLUME_BINDING,
             frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE, RESERVE, PRE_BIND}),
             hints=True,
+            reads=Reads.NODE_RULES,
             stateless=frozenset({SCORE}),
         ),
         PluginEntry(
-            names.VOLUME_ZONE, frozenset({PRE_FILTER, FILTER}), hints=True, stateless=frozenset({FILTER})
+            names.VOLUME_ZONE,
+            frozenset({PRE_FILTER, FILTER}),
+            hints=True,
+            reads=Reads.NODE_RULES,
+            stateless=frozenset({FILTER}),
         ),
         PluginEntry(
-            names.POD_TOPOLOGY_SPREAD, frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}), hints=True, weight=2
+            names.POD_TOPOLOGY_SPREAD,
+            frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}),
+            hints=True,
+            reads=Reads.CLASS_FIELDS,
+            weight=2,
         ),
         PluginEntry(
-            names.INTER_POD_AFFINITY, frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}), hints=True, weight=2
+            names.INTER_POD_AFFINITY,
+            frozenset({PRE_FILTER, FILTER, PRE_SCORE, SCORE}),
+            hints=True,
+            reads=Reads.CLASS_FIELDS,
+            weight=2,
         ),
         PluginEntry(
             names.DYNAMIC_RESOURCES,
             frozenset({PRE_ENQUEUE, PRE_FILTER, FILTER, POST_FILTER, SCORE, RESERVE, PRE_BIND}),
             hints=True,
+            reads=Reads.CLASS_FIELDS,
             weight=2,
             gate="DynamicResourceAllocation",
         ),
-        PluginEntry(names.DEFAULT_PREEMPTION, frozenset({PRE_ENQUEUE, POST_FILTER}), hints=True),
+        PluginEntry(
+            names.DEFAULT_PREEMPTION,
+            frozenset({PRE_ENQUEUE, POST_FILTER}),
+            hints=True,
+            reads=Reads.CLASS_FIELDS,
+        ),
         PluginEntry(
             names.BALANCED_ALLOCATION,
             frozenset({PRE_SCORE, SCORE}),
             hints=False,
+            reads=Reads.CLASS_FIELDS,
             weight=1,
             stateless=frozenset({SCORE}),
         ),
-        PluginEntry(names.IMAGE_LOCALITY, frozenset({SCORE}), hints=False, weight=1),
-        PluginEntry(names.DEFAULT_BINDER, frozenset({BIND}), hints=False),
+        PluginEntry(
+            names.IMAGE_LOCALITY, frozenset({SCORE}), hints=False, reads=Reads.CLASS_FIELDS, weight=1
+        ),
+        PluginEntry(names.DEFAULT_BINDER, frozenset({BIND}), hints=False, reads=Reads.CLASS_FIELDS),
         PluginEntry(
             names.NODE_DECLARED_FEATURES,
             frozenset({PRE_FILTER, FILTER}),
             hints=True,
+            reads=Reads.NODE_RULES,
             gate="NodeDeclaredFeatures",
         ),
     ),

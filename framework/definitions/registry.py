@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from enum import Enum
 from typing import TYPE_CHECKING, NamedTuple, Protocol, TypeVar
 
 if TYPE_CHECKING:
@@ -10,6 +11,17 @@ if TYPE_CHECKING:
 
 class RegistryError(Exception):
     """A plugin's registration is incomplete or duplicated, or uses an unknown name."""
+
+
+class Reads(Enum):
+    """What a plugin reads, and so for which pods and nodes its results may be shared."""
+
+    NODE_RULES = "node rules"
+    """As a filter, only what `node_rules_key` covers; as a score, `CLASS_FIELDS`."""
+    CLASS_FIELDS = "class fields"
+    """Only the fields of `common_signature`, and the labels that selectors and topology keys name."""
+    ANYTHING = "anything"
+    """Any field. `framework.classes` finds the pods that it tells apart, which is slower."""
 
 
 class PluginEntry(NamedTuple):
@@ -33,6 +45,8 @@ class PluginEntry(NamedTuple):
         The feature gate without which the plugin is not among the defaults.
     alone : bool
         Whether a user's score plugin replaces the built-in ones.
+    reads : Reads
+        What it reads of pods and nodes. A value that is too narrow gives false proofs.
     """
 
     name: str
@@ -43,6 +57,7 @@ class PluginEntry(NamedTuple):
     idle: frozenset[str] = frozenset()
     gate: str | None = None
     alone: bool = False
+    reads: Reads = Reads.ANYTHING
 
 
 class Named(Protocol):

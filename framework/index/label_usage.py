@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 class LabelUsage:
     """The labels that affinity terms, spread constraints, PDBs and eviction limits read, by namespace.
 
-    An extension, or a plugin that `plugin_reads` does not list, may read any label or annotation.
+    An extension, or a plugin whose reads are unrestricted, may read any label or annotation.
     `reads_all` says whether there is one.
     """
 

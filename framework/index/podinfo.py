@@ -68,6 +68,9 @@ class PodInfo:
     cls_ignoring_claims : int
         Like `cls`, but also equal for pods that differ only in their ResourceClaims. It is the cache key of
         the plugins that do not read claims.
+    certificate_class, certificate_label_class : int
+        `cls_ignoring_claims` and `label_class` before users' code splits them (`framework.classes`).
+        Certificates refer to these classes, which the verifiers split by the nodes that each pod may use.
     terminating, preempted : bool
         Whether it is being deleted in the input, and whether preemption is the cause.
     start : datetime
@@ -113,6 +116,8 @@ class PodInfo:
     # These are -1 until `framework.build` has classified the pods.
     cls: int = -1
     cls_ignoring_claims: int = -1
+    certificate_class: int = -1
+    certificate_label_class: int = -1
     label_class: int = -1
     count_class: int = -1
     signature: int = -1

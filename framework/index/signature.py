@@ -3,14 +3,13 @@
 It excludes the name, creation time, nominated node, and fields that only matter once a pod runs.
 
 `framework.build` combines it with the pod's labels, affinity terms and host ports to form *classes* of
-equivalent pods, for which results are cached. Any field that a plugin of `READ_ONLY_CLASS_FIELDS` starts to
-read must therefore be added to `common_signature`. With other built-in filters, `WholePodKeys` separates
-pods further.
+equivalent pods, for which results are cached. Any field that a plugin with restricted reads
+(`PluginEntry.reads`) starts to read must therefore be added to `common_signature`.
 """
 
-from collections.abc import Collection, Hashable, Mapping
+from collections.abc import Collection, Hashable
 
-from ...models.kubernetes.pod import Container, Pod, TopologySpreadConstraint
+from ...models.kubernetes.pod import Container, TopologySpreadConstraint
 from .declared_features import required_features
 from .podinfo import PodInfo
 
@@ -107,23 +106,3 @@ def common_signature(info: PodInfo) -> tuple[Hashable, ...]:
         required_features(spec),
         info.terminating,
     )
-
-
-class WholePodKeys:
-    """Keys that differ if pods differ in their owners or specs, apart from generated names and their node."""
-
-    def __init__(self, first_replica: Mapping[int, int]) -> None:
-        self._first_replica = first_replica
-        self._spec_texts: dict[int, str] = {}
-
-    def of(self, index: int, pod: Pod) -> Hashable:
-        """Return the key of the pod with this index. `signature` covers the content of its claims."""
-        first = self._first_replica.get(index, index)
-        if (text := self._spec_texts.get(first)) is None:
-            text = pod.spec.model_dump_json(exclude={"node_name", "volumes", "resource_claims"})
-            self._spec_texts[first] = text
-        volumes = (
-            item.model_dump_json(exclude={"name", "persistent_volume_claim"}) for item in pod.spec.volumes
-        )
-        owners = ((item.api_version, item.kind, item.name) for item in pod.metadata.owner_references)
-        return text, tuple(volumes), tuple(owners)

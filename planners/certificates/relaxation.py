@@ -81,7 +81,7 @@ def _label_classes(cluster: Cluster, version: int) -> list[Hashable]:
     """Return each pod's label class. Version 1 also separates pods by labels that no selector reads."""
     if version == 1:
         return [(info.namespace, frozenset(info.labels.items())) for info in cluster.pods]
-    return [info.label_class for info in cluster.pods]
+    return [info.certificate_label_class for info in cluster.pods]
 
 
 class Relaxation(Program):
@@ -138,8 +138,8 @@ class Relaxation(Program):
         by_key: dict[Hashable, PendingClass] = {}
         for i in with_checkpoints(cluster.pending):
             mask = framework_for(cluster, i).static_mask(i)
-            # `cls_ignoring_claims` is equal for pods that differ at most in their claims.
-            pod_class = cluster.pods[i].cls_ignoring_claims, self._label_classes[i]
+            # `certificate_class` is equal for pods that differ at most in their claims.
+            pod_class = cluster.pods[i].certificate_class, self._label_classes[i]
             key = (pod_class, weights.get(i), self.amounts[i].tobytes(), mask.tobytes())
             if key not in by_key:
                 by_key[key] = PendingClass([], mask.astype(np.int64))

@@ -160,7 +160,7 @@ def _bind(
     pod, node = move.pod, move.node
     if pod not in pending or state.node_of.item(pod) >= 0:
         return f"binds {cluster.pods[pod].key}, which is not pending"
-    status = framework_for(cluster, pod).filter_node(state, pod, node)
+    status = framework_for(cluster, pod).verify_node(state, pod, node)
     if not status.ok:
         return f"{_describe(cluster, move)}: {status.plugin}: {status.message}"
     # This is empty unless the pod needs devices.

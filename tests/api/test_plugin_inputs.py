@@ -178,7 +178,7 @@ def test_select_tells_apart_pods_with_equal_labels():
     assert matching.fixed.tolist() == [1]
 
 
-def test_select_refuses_a_predicate_that_splits_a_class_unless_traits_do():
+def test_select_refuses_a_predicate_only_if_traits_are_too_coarse_for_it():
     def is_first(pod):
         return pod.key.endswith("-0")
 
@@ -190,10 +190,11 @@ def test_select_refuses_a_predicate_that_splits_a_class_unless_traits_do():
 
     cluster = ks.cluster(ks.node("a"), ks.node("b"), ks.pod("p").req(cpu="1").times(2))
     with (
-        ks.tier("first", "max", value, encode),
+        ks.tier("first", "max", value, encode, traits=lambda pod: 0),
         pytest.raises(ks.KubestowError, match=r"tier first: .* select"),
     ):
         ks.solve(cluster, work_limit=1)
-    with ks.tier("first", "max", value, encode, traits=is_first):
-        solution = ks.solve(cluster, work_limit=1)
-    assert (solution.placed["default/p-0"], solution.proven) == ("b", True)
+    for traits in (None, is_first):
+        with ks.tier("first", "max", value, encode, traits=traits):
+            solution = ks.solve(cluster, work_limit=1)
+        assert (solution.placed["default/p-0"], solution.proven) == ("b", True)

@@ -96,12 +96,12 @@ class NodeChoice(Program):
         for new in sorted({*cluster.pending, *original}):
             self.tick()
             old, mask = original.get(new, new), framework_for(cluster, new).static_mask(new)
-            rules = pods[new].cls_ignoring_claims, pods[new].priority, mask.tobytes()
+            rules = pods[new].certificate_class, pods[new].priority, mask.tobytes()
             key = (
                 old == new,
                 rules,
-                pods[old].label_class,
-                pods[new].label_class,
+                pods[old].certificate_label_class,
+                pods[new].certificate_label_class,
                 amounts[[old, new]].tobytes(),
             )
             cls = by_key.setdefault(key, PodClass(old, new, mask))

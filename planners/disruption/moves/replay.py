@@ -256,7 +256,7 @@ class _ReplayState:
             return f"{action}, which {cluster.pods[old].key} has just left"
         if not self._uncordoned[node]:
             return f"{action}, which is not accepting pods"
-        status = framework_for(cluster, pod).filter_node(state, pod, node)
+        status = framework_for(cluster, pod).verify_node(state, pod, node)
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
         if rejection := self._rules.why_binding_refused(state, pod, node, self._uncordoned):
@@ -270,7 +270,7 @@ class _ReplayState:
         """Bind a pod that is pending in the input. Group rules are checked at the end."""
         if not self._uncordoned[node]:
             return f"{action}, which is not accepting pods"
-        status = framework_for(self._cluster, pod).filter_node(self.state, pod, node)
+        status = framework_for(self._cluster, pod).verify_node(self.state, pod, node)
         if not status.ok:
             return f"{action}: {status.plugin}: {', '.join(status.reasons)}"
         apply_move(self._cluster, self.state, Bind(pod, node))

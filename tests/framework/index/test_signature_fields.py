@@ -7,12 +7,13 @@ from pathlib import Path
 import pytest
 from support.paths import ROOT
 
-from kubestow.framework.cycle.node_rules import READ_ONLY_NODE_RULES
 from kubestow.framework.definitions.default_plugins import PLUGINS
-from kubestow.framework.definitions.plugin_reads import READ_ONLY_CLASS_FIELDS
+from kubestow.framework.definitions.registry import Reads
 from kubestow.framework.plugins import FACTORIES
 from kubestow.models.kubernetes.pod import PodSpec
 
+READ_ONLY_NODE_RULES = {name for name, entry in PLUGINS.items() if entry.reads is Reads.NODE_RULES}
+READ_ONLY_CLASS_FIELDS = {name for name, entry in PLUGINS.items() if entry.reads is not Reads.ANYTHING}
 UNLISTED = {Path(inspect.getfile(FACTORIES[name])) for name in PLUGINS.keys() - READ_ONLY_CLASS_FIELDS}
 FILES = sorted(
     path for path in (ROOT / "framework/plugins").rglob("*.py") if not any(map(path.samefile, UNLISTED))
@@ -54,14 +55,14 @@ def test_plugin_reads_only_what_classes_distinguish(path):
 def test_filter_that_shares_results_reads_only_node_rules(plugin):
     allowed = {"labels"} if plugin in NODE_LABEL_READERS else set()
     allowed |= {"affinity", "terms"} if plugin == "NodeAffinity" else set()  # its preferred terms only score
-    assert not fields_outside_node_rules(source_of(plugin)) - allowed, "remove it from READ_ONLY_NODE_RULES"
+    assert not fields_outside_node_rules(source_of(plugin)) - allowed, "widen its entry's `reads`"
 
 
 @pytest.mark.parametrize("plugin", sorted(READ_ONLY_CLASS_FIELDS & FACTORIES.keys()))
 def test_listed_plugin_reads_no_other_metadata(plugin):
     allowed = {"labels"} if plugin in NODE_LABEL_READERS | POD_LABEL_READERS else set()
     metadata = attributes(source_of(plugin)) & {"labels", "annotations", "node_info"}
-    assert not metadata - allowed, "remove it from READ_ONLY_CLASS_FIELDS"
+    assert not metadata - allowed, "widen its entry's `reads`"
 
 
 def test_filter_on_a_field_that_classes_ignore_is_noticed():

@@ -1,0 +1,1 @@
+"""Find the pods that users' plugins and tiers can tell apart, although no built-in plugin can."""

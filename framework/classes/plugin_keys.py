@@ -1,0 +1,116 @@
+"""Keys that differ for pods which a user's plugin or tier may tell apart.
+
+- A static filter is asked about each pod, and pods with equal verdicts stay together.
+- Any other filter, and any tier, keeps pods apart by their owners and their whole spec. Replicas also part
+  if the code reads a field in which they differ, such as the name (`trials`).
+- A score plugin keeps pods apart by the fields that it reads.
+
+A built-in plugin whose registry entry does not restrict its reads is treated in the same way.
+"""
+
+from collections import defaultdict
+from collections.abc import Hashable, Iterator, Mapping
+from copy import copy
+from typing import TYPE_CHECKING, Final
+
+from ...models.checkpoints import with_checkpoints
+from ...models.errors import ExtensionError
+from ...models.extensions import attributed
+from ...models.kubernetes.pod import Pod
+from ...models.tiers import CUSTOM_TIERS
+from ..definitions.plugin_reads import unrestricted_plugins
+from ..definitions.status import Status
+from ..plugins import FACTORIES, FilterPlugin, ScorePlugin, StaticFilter
+from .trials import Trials
+from .watched import Path, PathValues
+
+if TYPE_CHECKING:
+    from ..index.cluster import Cluster
+
+# Above this many pairs of a pending pod and a node, a static filter is asked only about the pods that differ
+# in a field that it reads. The replay still asks about each.
+_MAX_PAIRS: Final = 5_000_000
+
+
+def plugin_keys(cluster: "Cluster") -> list[Hashable] | None:
+    """Return a key for each pod of a cluster that has its built-in classes; None without such code."""
+    factories = [FACTORIES[name] for name in unrestricted_plugins() if name in FACTORIES]
+    tiers = [] if cluster.snapshot.ignores_custom_tiers else list(CUSTOM_TIERS.values())
+    if not (factories or tiers) or not cluster.profiles:
+        return None
+    scratch = copy(cluster)
+    scratch.caches = {}  # their content depends on the classes
+    whole_pods = _WholePodKeys(cluster.first_replica)
+    whole_keys = [whole_pods.of(info.index, info.pod) for info in cluster.pods]
+    groups: dict[Hashable, list[int]] = defaultdict(list)
+    for info, key in zip(cluster.pods, whole_keys, strict=True):
+        groups[info.cls_ignoring_claims, key].append(info.index)
+    trials = Trials(scratch, list(groups.values()))
+
+    columns: list[list[Hashable]] = []
+    paths: set[Path] = set()
+    needs_whole_pods = bool(tiers)
+    for factory in factories:
+        args = next(iter(cluster.profiles.values())).args(factory.name)
+        reads = trials.reads_of_plugin(factory, args)
+        if issubclass(factory, StaticFilter):
+            columns.append(list(_verdict_keys(factory(scratch, args), whole_keys, PathValues(reads))))
+        elif issubclass(factory, FilterPlugin):
+            needs_whole_pods = True
+        if issubclass(factory, ScorePlugin) or not issubclass(factory, StaticFilter):
+            paths |= reads
+    for tier in tiers:
+        if tier.traits is None:
+            paths |= trials.reads_of_tier(tier)
+        else:
+            columns.append(list(map(attributed(f"tier {tier.name}", tier.traits), cluster.pods)))
+    columns.append(list(map(PathValues(paths).of, cluster.pods)))
+    if needs_whole_pods:
+        columns.append(whole_keys)
+    return list(zip(*columns, strict=True))
+
+
+def _verdict_keys(plugin: StaticFilter, whole_keys: list[Hashable], values: PathValues) -> Iterator[Hashable]:
+    """Yield a key of each pod's verdicts. `values` covers the fields that the filter reads."""
+    cluster = plugin.cluster
+    pending = frozenset(cluster.pending)
+    asks_each = len(pending) * cluster.n_nodes <= _MAX_PAIRS
+    numbers: dict[Hashable, int] = {}
+    number_by_fields: dict[Hashable, int] = {}
+    for info in with_checkpoints(cluster.pods, 1):
+        i = info.index
+        fields = i if asks_each and i in pending else (info.cls, whole_keys[i], values.of(info))
+        if fields not in number_by_fields:
+            number_by_fields[fields] = numbers.setdefault(_verdicts_of(plugin, i), len(numbers))
+        yield number_by_fields[fields]
+
+
+def _verdicts_of(plugin: StaticFilter, i: int) -> Hashable:
+    try:
+        verdicts = plugin.verdicts(i)
+    except ExtensionError:
+        return i  # the error is reported if the round needs this pod's verdicts
+    if verdicts is None or isinstance(verdicts, Status):
+        return repr(verdicts)
+    return verdicts.tobytes()
+
+
+class _WholePodKeys:
+    """Keys that differ if pods differ in their owners or specs, apart from generated names and their node."""
+
+    def __init__(self, first_replica: Mapping[int, int]) -> None:
+        self._first_replica = first_replica
+        self._numbers: dict[str, int] = {}
+        self._number_by_replica: dict[int, int] = {}
+
+    def of(self, index: int, pod: Pod) -> Hashable:
+        """Return the key of the pod with this index. Its class covers the content of its claims."""
+        first = self._first_replica.get(index, index)
+        if (number := self._number_by_replica.get(first)) is None:
+            text = pod.spec.model_dump_json(exclude={"node_name", "volumes", "resource_claims"})
+            text += repr(pod.metadata.owner_references)
+            number = self._number_by_replica[first] = self._numbers.setdefault(text, len(self._numbers))
+        volumes = (
+            item.model_dump_json(exclude={"name", "persistent_volume_claim"}) for item in pod.spec.volumes
+        )
+        return number, *volumes
