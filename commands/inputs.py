@@ -247,6 +247,13 @@ limit_options = options(
         help="Never evict pods that match this selector; NAMESPACE: matches a whole namespace. May be "
         "repeated.",
     ),
+    click.option(
+        "--rights",
+        type=click.Choice(("full", "kube-scheduler")),
+        default="full",
+        show_default=True,
+        help="Let the optimum make any admissible preemption, or only those that kube-scheduler makes.",
+    ),
 )
 effort_options = options(
     click.option(
@@ -429,7 +436,9 @@ def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:
         if evictions:
             raise click.UsageError(f"--no-evictions and --max-evictions {evictions} cannot be combined")
         evictions = 0
-    return EvictionLimits(evictions, cli_options["max_violations"], cli_options["never_evict"])
+    return EvictionLimits(
+        evictions, cli_options["max_violations"], cli_options["never_evict"], cli_options["rights"]
+    )
 
 
 def search_keywords(cli_options: Mapping[str, Any]) -> dict[str, Any]:

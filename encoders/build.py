@@ -17,6 +17,7 @@ from ..framework.index.signature import signature
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets
+from ..framework.rules.rights import preempts_in_round
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
@@ -166,7 +167,7 @@ class _ClassBuilder:
             index=index,
             pods=pods,
             priority=info.priority,
-            preempts=info.preempts,
+            preempts=preempts_in_round(cluster, info.index),
             request=self._requests[demand],
             checks_resources=demand is not None,
             mask=limits.mask,

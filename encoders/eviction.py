@@ -33,6 +33,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ..framework.definitions import names
 from ..framework.rules.eviction_units import preemptor_nodes
 from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, queue_class_of
+from ..framework.rules.rights import is_held, reach_of, scheduler_may_evict
 from ..models import tiers
 from .family import Family, Tie
 from .terms import Terms
@@ -72,8 +73,11 @@ class _Preemptors:
     def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
         cluster = ctx.problem.cluster
-        self._queues_limit_preemption = not all(
-            preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
+        # Whether a queue, or a group under kube-scheduler's rights, limits whom some pod evicts.
+        self._has_limited_preemptors = not all(
+            preempts_by_priority(cluster, c.pod)
+            and not (is_held(cluster) and c.preempts and reach_of(cluster, c.pod).right)
+            for c in ctx.problem.classes
         )
         # If the preemptors have priorities 10 and 20, "at least 11" and "at least 15" both mean "at least
         # 20", and share a literal. The first dictionary has it under (nodes, 20). For quick lookup, the
@@ -85,7 +89,7 @@ class _Preemptors:
         """Return a literal that implies that a pod which may evict the victim is placed, given job queues."""
         ctx, cluster = self._ctx, self._ctx.problem.cluster
         queue_class = queue_class_of(cluster, v.pod)  # empty if it has none
-        if not self._queues_limit_preemption and not queue_class:
+        if not self._has_limited_preemptors and not queue_class:
             return self.of_priority(v, v.min_preemptor_priority)
         nodes = preemptor_nodes(cluster, v.pod)
         everywhere = len(nodes) == cluster.n_nodes
@@ -129,7 +133,8 @@ class _Preemptors:
 def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]) -> list[PodClass]:
     """Return those of the classes whose priority and queue let them evict the victim."""
     outranking = (c for c in classes if c.preempts and c.priority >= v.min_preemptor_priority)
-    return [c for c in outranking if may_evict(problem.cluster, c.pod, v.pod)]
+    is_allowed = scheduler_may_evict if is_held(problem.cluster) else may_evict
+    return [c for c in outranking if is_allowed(problem.cluster, c.pod, v.pod)]
 
 
 def _budget_rows(ctx: Context, preemptors: _Preemptors) -> dict[int, cp_model.IntVar]:

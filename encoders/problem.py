@@ -360,7 +360,7 @@ class Problem:
                 if matches(i) != first:
                     raise ValueError(
                         f"the predicate of select tells apart {pods[members[0]].key} and {pods[i].key}, "
-                        "which are of one class; it must agree with the filter, or the tier's value and `traits`"
+                        "which are of one class; it must agree with the rule and its `traits`"
                     )
             return first
 

@@ -13,11 +13,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ..framework.planning.measures.preferences import occupancy_test
+from ..framework.planning.rights.obstacles import never_needed_mask
 from ..framework.rules.budgets import charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
 from ..framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ..framework.rules.preemptor_priority import min_preemptor_priority
 from ..framework.rules.queue_preemption import pods_with_queue_class, queue_class_of
+from ..framework.rules.rights import is_held, preempts_in_round
 from ..framework.state.nominations import pod_priorities
 from ..models.checkpoints import checkpoint, with_checkpoints
 from ..models.kubernetes.queueing import UNQUEUED
@@ -106,7 +108,7 @@ def _preemptor_reach(cluster: Cluster, preemptors: Iterable[tuple[int, Bools]]) 
         queueing = (info.has_rare_fields and info.pod.spec.queueing) or UNQUEUED
         if queueing.preempts and mask.any():
             queue_classes.update(queueing.preempts)
-        if info.preempts:
+        if preempts_in_round(cluster, i):
             priority = min(info.priority, queueing.evicts_below)
             masks_by_priority.setdefault(priority, {})[id(mask)] = mask
             if priority < info.priority:
@@ -141,6 +143,8 @@ def _preemptible_pods(cluster: Cluster, state: State, reach: _PreemptorReach) ->
             is_evictable[ordinary] = priorities[ordinary] < evicts_below
     if (protected := never_evict_mask(cluster)) is not None:
         is_evictable &= ~protected
+    if is_held(cluster):
+        is_evictable &= ~never_needed_mask(cluster)
     for unit in eviction_units(cluster):
         pods = list(unit.evicted_together)
         is_evictable[pods] = is_evictable[pods].all()

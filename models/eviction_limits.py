@@ -10,10 +10,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
+from typing import get_args
 
 from .errors import KubestowError
 from .kubernetes.label_selectors import CompiledSelector
-from .plan import Limits, Plan
+from .plan import Limits, Plan, Rights
 from .released_names import with_released_names
 from .selector_text import parse_selector
 from .validation.creation.names import label_name_error
@@ -81,11 +82,18 @@ class EvictionLimits:
         Maximum number of victims that violate a PodDisruptionBudget.
     never : tuple of PodSelector
         Protected pods. Groups that would be evicted as a whole with them are protected too.
+    rights : str
+        `kube-scheduler` holds the optimum to the preemptions that kube-scheduler makes; `full` does not.
     """
 
     evictions: int | None = None
     violations: int | None = None
     never: tuple[PodSelector, ...] = ()
+    rights: Rights = "full"
+
+    def __post_init__(self) -> None:
+        if self.rights not in get_args(Rights):
+            raise KubestowError(f"rights: {self.rights!r} is not one of {', '.join(get_args(Rights))}")
 
     @classmethod
     def of(cls, plan: Plan) -> EvictionLimits:
@@ -108,7 +116,12 @@ class EvictionLimits:
         if not self:
             return None
         never = tuple(str(pods) for pods in self.never)
-        return Limits(max_evictions=self.evictions, max_violations=self.violations, never_evict=never)
+        return Limits(
+            max_evictions=self.evictions,
+            max_violations=self.violations,
+            never_evict=never,
+            rights=None if self.rights == "full" else self.rights,
+        )
 
     @classmethod
     def from_document(cls, limits: Limits) -> EvictionLimits:
@@ -120,7 +133,7 @@ class EvictionLimits:
             If one of its pod selectors is invalid.
         """
         never = tuple(map(PodSelector.parse, limits.never_evict))
-        return cls(limits.max_evictions, limits.max_violations, never)
+        return cls(limits.max_evictions, limits.max_violations, never, limits.rights or "full")
 
     def __bool__(self) -> bool:
         """Whether there is any limit."""

@@ -177,12 +177,19 @@ class Stats(PlanModel):
         return document
 
 
-class Limits(PlanModel):
-    """The round's eviction limits; null or an empty list means no limit."""
+Rights = Literal["full", "kube-scheduler"]
+"""The preemptions that the optimum may make: any admissible one, or only kube-scheduler's (docs/model.md)."""
+
+
+class Limits(SparseModel):
+    """The round's eviction limits; null or an empty list means no limit. `rights` is omitted if full."""
+
+    omitted_if_none = ("rights",)
 
     max_evictions: int | None = None
     max_violations: int | None = None
     never_evict: tuple[str, ...] = ()
+    rights: Literal["kube-scheduler"] | None = None
 
 
 class UnmetSoftConstraints(PlanModel):

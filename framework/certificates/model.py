@@ -15,12 +15,14 @@ from ...models import tiers
 from ...models.certificate import NODE_RELAXATION
 from ..cycle.runtime import framework_for
 from ..planning.measures.weights import weights_of
+from ..planning.rights.obstacles import never_needed_mask
 from ..rules.budgets import budgets, charged_budgets
 from ..rules.eviction_limits import never_evict_mask
 from ..rules.eviction_units import eviction_units, preemptor_nodes
 from ..rules.groups import group_of
 from ..rules.preemptor_priority import min_preemptor_priority
 from ..rules.queue_preemption import pods_with_queue_class
+from ..rules.rights import is_held, preempts_in_round
 from ..rules.spread import hard_constraints, nodes_with_keys
 from ..rules.victim_levels import charged_level
 from .capacities import node_dimensions
@@ -224,7 +226,9 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools], initial_nodes: Ints) -
     max_preemptor_priority = np.full(cluster.n_nodes, -(2**40))  # below every priority
     # Equivalent pods share one mask object, so keying by its `id` handles each priority and mask only once.
     preemptors = {
-        (cluster.pods[i].priority, id(mask)): mask for i, mask in masks.items() if cluster.pods[i].preempts
+        (cluster.pods[i].priority, id(mask)): mask
+        for i, mask in masks.items()
+        if preempts_in_round(cluster, i)
     }
     for (priority, _), mask in preemptors.items():
         np.maximum(max_preemptor_priority, priority, out=max_preemptor_priority, where=mask)
@@ -238,5 +242,7 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools], initial_nodes: Ints) -
         highest[pod] = highest_on(preemptor_nodes(cluster, pod))
     evictable = np.zeros(len(cluster.pods), dtype=np.bool_)
     evictable[running] = highest[running] >= [min_preemptor_priority(cluster, pod) for pod in cluster.bound]
+    if is_held(cluster):
+        evictable &= ~never_needed_mask(cluster)
     never_evict = never_evict_mask(cluster)
     return evictable if never_evict is None else evictable & ~never_evict

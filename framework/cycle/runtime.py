@@ -75,6 +75,8 @@ class Framework:
     profile : Profile
     resources_filter : NodeResourcesFit or None
         None if the profile does not filter with it.
+    device_filter : DynamicResources or None
+        Likewise.
     last_failed : bool
         Whether the latest cycle found no node, so that the next one will probably need all verdicts too.
     """
@@ -143,6 +145,7 @@ class Framework:
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
         self.last_failed = False
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
+        self.device_filter = next((p for p in self._filters if isinstance(p, DynamicResources)), None)
 
     def pre_filter(self, state: "State", i: int) -> CycleState:
         """Run PreFilter for pod i.

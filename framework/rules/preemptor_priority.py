@@ -2,7 +2,8 @@
 
 A preemptor evicts only pods of lower priority. A terminating pod leaves without an eviction, so any preemptor
 may wait for it, unless it is stuck. A stuck pod is treated as kube-scheduler treats every terminating pod: it
-is a victim for higher priorities only. Greedy's preemptions therefore remain admissible.
+is a victim for higher priorities only. Greedy's preemptions therefore remain admissible. A round that is
+held to kube-scheduler's rights treats every terminating pod in that way.
 
 Source: docs/model.md, "Terminating pods"; kubernetes/kubernetes#102382.
 """
@@ -13,6 +14,7 @@ from datetime import timedelta
 from typing import TYPE_CHECKING, Final
 
 from ...models.lifecycle.node_states import is_down
+from .rights import is_held
 
 if TYPE_CHECKING:
     from datetime import datetime
@@ -31,7 +33,8 @@ STUCK_AFTER: Final = timedelta(minutes=5)
 def min_preemptor_priority(cluster: Cluster, victim: int) -> int:
     """Return the lowest priority of a preemptor that may evict a running pod, or wait for it to terminate."""
     info = cluster.pods[victim]
-    if info.terminating and is_leaving(info.pod, cluster.nodes[info.initial_node], cluster.snapshot.now):
+    may_wait = info.terminating and not is_held(cluster)
+    if may_wait and is_leaving(info.pod, cluster.nodes[info.initial_node], cluster.snapshot.now):
         return ANY_PRIORITY
     return info.priority + 1
 

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 from ..cycle.candidate_cost import Candidate as NodeVictims
 from ..cycle.cycle import Cycle
 from ..cycle.preemption import Preemption
+from ..definitions import rights
 from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
 from .attempt import assume_on_plugins, replay_members
@@ -162,7 +163,7 @@ def place_group(
     if attempt.feasible and attempt.assignment:
         return PlacedCycle(variant, attempt, "")
     reason = attempt.rejection_reason or NONE_SCHEDULABLE
-    if attempt.error or attempt.hopeless or not variant.preempts:
+    if attempt.error or attempt.hopeless or variant.cycle in rights.FOR_GROUP.lacked_by:
         return PlacedCycle(variant, attempt, reason, attempt.error)
     preemption = preempt_for_group(variant, state, info, pdb_tracker, evicted)
     if isinstance(preemption, str):

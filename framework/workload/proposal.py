@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
+from ..definitions.workload_cycles import PROPOSAL, WorkloadCycle
 from ..rules.groups import Group
 from .placement import Placement, PlacementAttempt, PodGroupInfo
 from .pod_count import max_fitting, pods_fitting
@@ -25,7 +26,7 @@ class Proposal(WorkloadCycleVariant):
     (`desiredCount`). Then the highest total score wins, and then the smallest name. Groups do not preempt.
     """
 
-    preempts: ClassVar[bool] = False
+    cycle: ClassVar[WorkloadCycle] = PROPOSAL
 
     def applies(self, group: Group) -> bool:
         """Whether the group is a gang or has a topology constraint."""

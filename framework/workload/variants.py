@@ -21,8 +21,10 @@ import numpy as np
 from ...models.errors import ExtensionError
 from ...models.kubernetes.config import Plugins
 from ..cycle.cycle import Cycle
+from ..definitions import workload_cycles
 from ..definitions.arrays import Bools
 from ..definitions.status import Code, Status
+from ..definitions.workload_cycles import WorkloadCycle
 from ..rules.groups import Group
 from .feasible import why_infeasible
 from .interfaces import (
@@ -55,7 +57,7 @@ class WorkloadCycleVariant:
     those of preemption.
     """
 
-    preempts: ClassVar[bool] = True
+    cycle: ClassVar[WorkloadCycle] = workload_cycles.V1_37
     tries_all_members: ClassVar[bool] = False
     """Whether an attempt goes on once too few members remain."""
 

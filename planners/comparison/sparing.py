@@ -10,6 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
+from ...framework.planning.rights.needed_victims import beyond_rights
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
@@ -104,6 +105,7 @@ def _inadmissible_pods(
     placed, victims = bound_nodes(moves), preemptor_of.keys()
     return {
         *(victim for victim, preemptor in preemptor_of.items() if preemptor is None),
+        *beyond_rights(cluster, placed, victims),
         *(i for group in broken_groups(cluster, placed, victims) for i in group.members if i in placed),
         *(i for group in partly_evicted(cluster, victims) for i in group.evicted_together if i in victims),
     }

@@ -155,6 +155,8 @@ def describe_limits(limits: Limits) -> str:
         parts.append(_at_most(limits.max_violations, "PDB violation"))
     if limits.never_evict:
         parts.append(f"never evicted: {', '.join(limits.never_evict)}")
+    if limits.rights is not None:
+        parts.append("only preemptions that kube-scheduler makes")
     return "; ".join(parts)
 
 

@@ -21,6 +21,7 @@ from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models import tiers
 from ...models.search_methods import LOCAL_SEARCH
 from ..arrays.decoding import assignment_of, decode
+from ..arrays.held_rights import within_rights
 from ..arrays.model import OUT, ArrayModel
 from ..arrays.round_model import array_model
 from ..deadline import Deadline, monotonic, uninterrupted
@@ -71,7 +72,7 @@ def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline
     if kernel is None:
         return None
     model = array_model(problem)
-    return None if model is None else LocalSearch(model, kernel, options.seed)
+    return None if model is None else LocalSearch(within_rights(model), kernel, options.seed)
 
 
 def new_relaxation(
@@ -217,7 +218,9 @@ class ArraySearch:
         """Return the relaxation, if its kernel is ready."""
         state, local = self._state, self.local
         if self.relaxation is None and local and (kernel := load_kernel(relaxation_kernel, state.deadline)):
-            self.relaxation = NodeRelaxation(local.model, kernel, state.options.seed)
+            model = array_model(state.problem)  # that of local search may be stricter
+            assert model is not None
+            self.relaxation = NodeRelaxation(model, kernel, state.options.seed)
             local.prices = self.relaxation.capacity_prices
         return self.relaxation
 

@@ -26,7 +26,7 @@ from ...cycle.preemption import (
     POLICY_NEVER_MESSAGE,
 )
 from ...cycle.runtime import framework_for
-from ...definitions import names
+from ...definitions import names, rights
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code, Status
 from ...index.caches import Dependency, cached
@@ -190,7 +190,7 @@ def _why_ineligible(variant: "V1_36", state: "State", info: PodGroupInfo) -> str
     cluster = variant.cluster
     if names.DEFAULT_PREEMPTION not in cluster.profile(info.pods[0]).points[POST_FILTER]:
         return NO_PLUGIN
-    if info.group.topology_keys:
+    if info.group.topology_keys and variant.cycle in rights.FOR_TOPOLOGY_GROUP.lacked_by:
         return NOT_WITH_CONSTRAINTS
     placements = variant.generate(state, info, np.ones(cluster.n_nodes, dtype=np.bool_))
     if isinstance(placements, Status) or not any(each.nodes.all() for each in placements):

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, ClassVar, Final
 
 from ...cycle.cycle import Cycle, run_post_filter
 from ...cycle.runtime import framework_for
+from ...definitions import rights, workload_cycles
 from ..interfaces import PlacementScorer
 from ..placement import PodGroupInfo
 from ..topology_placement import TopologyPlacementGenerator
@@ -40,6 +41,7 @@ class V1_36(WorkloadCycleVariant):
     placements are tried. The highest total score wins, and ties go to the smallest name.
     """
 
+    cycle: ClassVar[workload_cycles.WorkloadCycle] = workload_cycles.V1_36
     tries_all_members: ClassVar[bool] = True
 
     def __init__(self, cluster: "Cluster", scorers: Sequence[PlacementScorer]) -> None:
@@ -72,6 +74,6 @@ class V1_36(WorkloadCycleVariant):
 
     def why_members_cannot_preempt(self, info: PodGroupInfo) -> str:
         """Return why members may not look for victims one by one; empty if they may."""
-        if info.group.topology_keys:
+        if info.group.topology_keys and self.cycle in rights.FOR_TOPOLOGY_GROUP.lacked_by:
             return BY_PLACEMENT
         return BY_GROUP if self.preempts_as_one else ""

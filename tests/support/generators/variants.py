@@ -56,3 +56,12 @@ def weighted(generator, weight_by):
         )
 
     return _variant(generator, weight_by, change)
+
+
+def held(generator):
+    """Hold the optimum to kube-scheduler's rights."""
+
+    def change(snapshot, _):
+        return replace(snapshot, limits=replace(snapshot.limits, rights="kube-scheduler"))
+
+    return _variant(generator, "held", change)

@@ -53,6 +53,7 @@ def _limits(subject: Subject) -> Iterator[Reason]:
             f"at most {limits.violations} PodDisruptionBudget violations",
         ),
         ("--never-evict", "never", (), f"no eviction of {listed([str(pods) for pods in limits.never])}"),
+        ("--rights", "rights", "full", "only preemptions that kube-scheduler makes"),
     ):
         if getattr(limits, field) != unset:
             lift = at(f"limits.{field}", set_to(unset))
