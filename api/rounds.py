@@ -23,13 +23,15 @@ from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
 from ..models.plan_model import VerdictCondition
-from ..planners.assumptions import victim_note, victim_notes
 from ..planners.causes.evidence import contradictions, observations
 from ..planners.causes.root_cause import root_cause
 from ..planners.causes.summary import pending_causes, pending_summary
 from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import sparing_prediction
 from ..planners.comparison.without_violations import with_alternative
+from ..planners.harm.extra_rights import with_extra_rights
+from ..planners.harm.notes import rights_notes, shortfall_notes, victim_notes
+from ..planners.harm.preemptions import Preemptions
 from ..reports.diagnosis.evidence import contradiction_notes
 from ..reports.diagnosis.wording import root_cause_document
 from ..solver.deadline import NEVER, Deadline
@@ -121,6 +123,7 @@ def solve(
         with output_file(str(export_model)) as file:
             file.write_bytes(content)
     plan = with_alternative(solved, options, observer(progress).watch)
+    plan = plan.model_copy(update={"notes": (*plan.notes, *shortfall_notes(solved))})
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
@@ -149,11 +152,11 @@ def greedy(
 def _explained(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> Plan:
     """Add preconditions, root causes and notes to a plan."""
     from ..planners.apply.preconditions import with_preconditions
-    from ..planners.apply.unsteered import cascade_notes
 
     plan, causes = with_preconditions(solved.plan, cluster.snapshot), pending_causes(solved)
-    on_victims = victim_notes(cluster.snapshot, plan)
-    notes = (*cluster.notes, *cascade_notes(solved, deadline), *on_victims, *plan.notes)
+    if plan.scheduler == "optimal":
+        plan = with_extra_rights(solved, plan)
+    notes = (*cluster.notes, *victim_notes(Preemptions.of_plan(solved.cluster, plan), deadline), *plan.notes)
     return plan.model_copy(update={"pending_causes": causes, "notes": notes})
 
 
@@ -260,7 +263,6 @@ def compare(
         comparison = _compare_schedulers(
             cluster.snapshot, placements, options, progress, without_evictions=without_evictions
         )
-    notes += victim_notes(cluster.snapshot, comparison.optimal, comparison.greedy)
     if not reschedule:
         notes += contradiction_notes(contradictions(cluster.snapshot, comparison.greedy))
     return made_from(Compared(with_notes_and_conditions(comparison, notes)), cluster)
@@ -339,7 +341,8 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     cycles = (*document["cycles"], *document.get("groups", ()))
     victims = [key for cycle in cycles for key in cycle.get("victims", ())]
     conditions = conditions_on(cluster.snapshot, victims=victims)
-    notes = (*cluster.notes, *victim_note(cluster.snapshot, victims, "this pass"))
+    placed = {cycle["pod"]: cycle["node"] for cycle in document["cycles"] if cycle.get("node")}
+    notes = (*cluster.notes, *victim_notes(Preemptions("this pass", cluster.snapshot, placed, victims)))
     return Traced(dict_with_notes(document, notes, conditions), cluster.name)
 
 
@@ -387,7 +390,9 @@ def why(
     placed = None if document["answer"] == "open" else document["answer"] != "impossible"
     victims = (*document.get("victims", ()), *document.get("evicted", ()))
     conditions = conditions_on(cluster.snapshot, set(document["pods"]), placed=placed, victims=victims)
-    notes = (*cluster.notes, *victim_note(cluster.snapshot, victims, "this plan"))
+    snapshot = options.applied_to(cluster.snapshot)
+    preemptions = Preemptions.of_evidence("this plan", snapshot, document.get("evidence", {}))
+    notes = (*cluster.notes, *rights_notes(preemptions, document["pods"]), *victim_notes(preemptions))
     return made_from(Answer(dict_with_notes(document, notes, conditions)), cluster)
 
 
@@ -432,7 +437,8 @@ def explain(
     conditions = conditions_on(
         snapshot, {document["pod"]}, placed=document["node"] is not None, victims=victims
     )
-    notes = (*cluster.notes, *victim_note(snapshot, victims, "this cycle"))
+    placed = {document["pod"]: document["node"]} if document["node"] else {}
+    notes = (*cluster.notes, *victim_notes(Preemptions("this cycle", snapshot, placed, victims)))
     return Answer(dict_with_notes(document, notes, conditions))
 
 

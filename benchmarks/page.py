@@ -1,6 +1,5 @@
 """docs/benchmarks.md: each benchmark writes its own section between its own markers."""
 
-import os
 import platform
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -8,6 +7,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Any, Final
 
+from kubestow.models.cpus import available_cpus
 from kubestow.models.output_file import write_file
 
 from .registry import BenchSpec
@@ -68,7 +68,7 @@ def _table_line(cells: Sequence[str], widths: Sequence[int]) -> str:
 
 def environment_summary() -> str:
     """Describe the hardware and software of this run."""
-    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
+    cores = available_cpus()
     software = f"Python {platform.python_version()}, numpy {version('numpy')}"
     return f"{cores} cores of {cpu_model()}, {software}"
 

@@ -117,7 +117,7 @@ class _NodeRows:
             is_last.add(literal, 1)
         ctx.at_most(is_last, 1)
         counts = ctx.placed(self._classes, [self._node]).extend(ctx.evicted(victims), -1).extend(is_last)
-        pods = [each.pod for each in (*self._classes, *victims, *victims)]
+        pods = [c.pod for c in self._classes] + 2 * [v.pod for v in victims]
         return self._shortages("last", [c for c in self._classes if c.preempts], counts, pods)
 
     def _shortages(self, label: str, preemptors: list[PodClass], counts: Terms, pods: list[int]) -> Terms:

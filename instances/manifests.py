@@ -36,6 +36,11 @@ from .gangs.translate import translated
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects, first_few
 
+_GUARDS_FROM_CLASSES = (
+    "stored pods have no guard (allowDisruptionByPriorityGreaterThanOrEqual), and are given that of their "
+    "PriorityClass, although a cluster applies it only to new pods"
+)
+
 
 def load_snapshot(
     paths: str | Path | Sequence[str | Path],
@@ -140,7 +145,7 @@ def _assemble(
     elif now.tzinfo is None:
         now = now.replace(tzinfo=UTC)
     classes = PriorityClasses(objects.of(PriorityClass))
-    objects.admit_pods(classes)
+    guarded = objects.admit_pods(classes)
     pods, owners = objects.of(Pod), owners_among(objects)
     # A pending pod stays as kube-scheduler sees it now: an owner would change its default spreading.
     adopted = {key: pod for key, pod in adopted_pods(owners, pods).items() if pod.spec.node_name}
@@ -174,6 +179,7 @@ def _assemble(
             *objects.notes(),
             *([f"autoscalers raise replicas to their minimum: {first_few(raised)}"] if raised else ()),
             *([f"workloads adopt these bare pods: {first_few(list(adopted))}"] if adopted else ()),
+            *([f"{_GUARDS_FROM_CLASSES}: {first_few(guarded)}"] if guarded else ()),
             *(note for info in objects.of(SnapshotInfo) for note in info.notes),
         ),
         **stored,

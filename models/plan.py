@@ -251,13 +251,21 @@ class WithoutViolations(PlanModel):
     loss: int
 
 
+class ExtraRight(PlanModel):
+    """The placed pods of one priority that rely on a `right` which kube-scheduler lacks (docs/model.md)."""
+
+    right: str
+    priority: int
+    pods: tuple[str, ...]
+
+
 class Plan(DocumentModel):
     """The result of one scheduling round (docs/output.md).
 
     `objects` has the data needed to apply the plan. Plans of earlier releases lack it, or `exposure`.
     `limits` is omitted if evictions were unlimited. Only a comparison's plans have `unmet_soft_constraints`.
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
-    optimal plan has `without_violations` if it violates a PodDisruptionBudget.
+    optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`.
     """
 
     instance: str
@@ -275,6 +283,7 @@ class Plan(DocumentModel):
     unschedulable: tuple[Unschedulable, ...] = ()
     pending_causes: tuple[PendingCause, ...] = ()
     without_violations: WithoutViolations | None = None
+    extra_rights: tuple[ExtraRight, ...] = ()
     limits: Limits | None = None
     weight_by: str = ""
     certificates: tuple[Certificate, ...] = ()
@@ -293,6 +302,7 @@ class Plan(DocumentModel):
         "exposure",
         "pending_causes",
         "without_violations",
+        "extra_rights",
     )
 
     def vector(self) -> tuple[int, ...]:

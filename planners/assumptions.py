@@ -12,7 +12,6 @@ from ..instances.parsing.objects import first_few
 from ..models.inputs.step_costs import ADD_NODE, PRIORITY, REQUEST
 from ..models.kubernetes.budgets import is_healthy
 from ..models.lifecycle.daemons import is_daemon
-from ..models.lifecycle.deletions import deleted_with_victims
 from ..models.lifecycle.owners import Owners, is_active, once_per_workload, owner_key
 from ..models.lifecycle.pod_factory import PodFactory
 from ..models.lifecycle.revisions import could_come_from
@@ -224,15 +223,3 @@ def of_suggestions(snapshot: Snapshot, answers: Sequence[Suggestions]) -> Iterat
     )
     if any(step.kind == ADD_NODE for step in steps):
         yield from of_new_nodes(snapshot)
-
-
-def victim_note(snapshot: Snapshot, victims: Iterable[str], source: str) -> Iterator[str]:
-    """Yield a note if the victims of a plan or other `source` take other pods along, which no tier counts."""
-    text = f"after the preemptions of {source}, controllers also delete these pods"
-    return assumption_about(text, deleted_with_victims(snapshot, set(victims)))
-
-
-def victim_notes(snapshot: Snapshot, *plans: Plan) -> Iterator[str]:
-    """Yield the `victim_note` of each plan."""
-    for plan in plans:
-        yield from victim_note(snapshot, (item.pod for item in plan.evictions), f"the {plan.scheduler} plan")

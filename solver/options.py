@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
+from ..models.cpus import available_cpus
 from ..models.errors import KubestowError
 from ..models.eviction_limits import EvictionLimits
 from ..models.search_methods import option_name, parse_methods
@@ -40,7 +40,7 @@ class SolveOptions:
     time_limit : float
         Seconds for indexing, greedy, all tiers and the replay, excluding loading. Greedy always finishes.
     workers : int
-        Threads of the search; one worker with a seed makes a repeatable run.
+        Threads of the search, by default the available CPUs; one worker with a seed makes a repeatable run.
     seed : int
         Random seed of the search.
     prefer : str
@@ -66,7 +66,7 @@ class SolveOptions:
     """
 
     time_limit: float = 60.0
-    workers: int = field(default_factory=lambda: os.cpu_count() or 1)
+    workers: int = field(default_factory=available_cpus)
     seed: int = 0
     prefer: str = "none"
     engine: str = "local"

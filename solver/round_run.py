@@ -246,6 +246,9 @@ class RoundRun:
                 solved = self._finished(result, explain, is_compared=False)
             else:
                 solved = self._finished(self._with_greedy(result) or result, explain)
+        if not self.baseline.is_running:
+            greedy, value, _ = self._greedy()
+            solved = replace(solved, baseline=(greedy, tuple(tier.value for tier in value.tiers)))
         return self._timed(_with_notes(solved, errors), self._time.start)
 
     def with_overrun_note(self, solved: SolvedRound) -> SolvedRound:
@@ -400,7 +403,7 @@ class RoundRun:
         try:
             with self._time.end_of_polishing(result.valuation).enforced():
                 result, interrupted = run_to_the_end(
-                    lambda: polished(self._cluster, result, baseline, options.prefer, seconds)
+                    lambda: polished(self._cluster, result, baseline, options, seconds)
                 )
         except KeyboardInterrupt:
             raise Unreplayed from None  # a second Ctrl-C: there is no verified plan to return

@@ -194,7 +194,8 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
     if enclosing := [each.install for each in ACTIVE if each not in LISTED]:
         context["registered"] = digest_of_object(enclosing)
     if options and (options.limits or options.tiers):
-        context["options"] = repr((options.limits, options.tiers))
+        # Full rights are omitted, so that the ids of earlier releases stay valid.
+        context["options"] = repr((options.limits, options.tiers)).replace(", rights='full'", "")
     if options and options.methods:
         context["methods"] = options.methods
     return context
@@ -263,7 +264,10 @@ def _run(
         "instance": instance.definition(),
         "family": instance.family,
         "scheduler": name,
-        "variant": variant.model_dump(mode="json", exclude={"time_limit", "weight_by", "methods"}),
+        "variant": variant.model_dump(
+            mode="json",
+            exclude={"time_limit", "weight_by", "methods", *(() if variant.rights else ("rights",))},
+        ),
         "files": loaded_variant.digests,
         "seed": seed,
         "timeLimit": time_limit,

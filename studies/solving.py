@@ -97,6 +97,8 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
         limits = replace(limits, evictions=variant.max_evictions)
     if variant.max_violations is not None:
         limits = replace(limits, violations=variant.max_violations)
+    if variant.rights is not None:
+        limits = replace(limits, rights=variant.rights)
     snapshot = _apply_variant_changes(run, replace(snapshot, limits=limits))
     return with_profiles(snapshot, missing_profiles(snapshot, run.served_names)), digest
 

@@ -135,7 +135,7 @@ class _AssignmentBuilder:
         self._active = active
         self._max_pods = active.high
         self._label = label
-        self._allows_repeated_shares = devices.cluster.release.allows_several_shares_per_request
+        self._release = devices.cluster.release
         # The constraint by whose values the pods are split. A claim that is counted for several pods
         # (`may_merge`) has at most one; the constraints of other claims get rows in `_add_constraints`.
         self._match_constraint = next(iter(spec.constraints), None) if may_merge(spec) else None
@@ -206,7 +206,7 @@ class _AssignmentBuilder:
             return
         balance = Terms().extend(pods, -alternative.count)
         for kind, devices in with_checkpoints(options):
-            one_share_per_pod = kind.shared and not self._allows_repeated_shares
+            one_share_per_pod = kind.shared and not self._release.repeats_shares(alternative.device_class)
             if one_share_per_pod:
                 per_pod = 1
             elif kind.shared:

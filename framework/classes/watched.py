@@ -6,7 +6,6 @@ paths cannot tell apart pods that agree in them.
 
 import sys
 from collections.abc import Collection, Hashable, Iterator
-from functools import reduce
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...models.kubernetes.base import KubeModel
@@ -111,10 +110,11 @@ class PathValues:
 
     def of(self, info: "PodInfo") -> Hashable:
         """Return a pod's key."""
-        values = (reduce(lambda part, name: getattr(part, name, None), path, info) for path in self._paths)
-        return tuple(map(self._text, values))
+        return tuple([self._text(info, path) for path in self._paths])
 
-    def _text(self, value: object) -> str:
+    def _text(self, value: object, path: Path) -> str:
+        for name in path:
+            value = getattr(value, name, None)
         if (entry := self._texts.get(id(value))) is None:  # replicas share most of their objects
             entry = self._texts[id(value)] = value, repr(value)
         return entry[1]

@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import TYPE_CHECKING, Final
 
+from ...models.kubernetes.gpu_sharing import DRIVER_SUFFIX
 from ...models.kubernetes.kube_version import KubeVersion
 from . import names
 from .default_plugins import PLUGINS, SCORE
@@ -107,6 +108,10 @@ class Release:
     absent: frozenset[str] = frozenset()
     absent_points: Mapping[str, frozenset[str]] = field(default_factory=dict)
     gates: Mapping[str, bool] = field(default_factory=dict)
+
+    def repeats_shares(self, device_class: str) -> bool:
+        """Whether a request may have several shares of one device. HAMi, KAI and Volcano never allow that."""
+        return self.allows_several_shares_per_request and not device_class.endswith(DRIVER_SUFFIX)
 
     def enabling(self, gates: frozenset[str]) -> Release:
         """Return a copy in which the given gates are on, and plugins of the same names are available."""

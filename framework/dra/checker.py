@@ -159,7 +159,7 @@ class _ClaimCheck:
         """Check the number of an alternative's devices, and each device; messages start with `where`."""
         if device_request.allocation_mode == "ExactCount" and len(results) != device_request.count:
             yield f"{where} has {len(results)} devices, not {device_request.count}"
-        if not self._devices.release.allows_several_shares_per_request:
+        if not self._devices.release.repeats_shares(device_request.device_class_name):
             ids = [result.id for result in results]
             twice = {result.id for k, result in enumerate(results) if result.share and result.id in ids[:k]}
             yield from (f"{where} has {id_} twice" for id_ in sorted(twice))

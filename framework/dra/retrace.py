@@ -47,7 +47,7 @@ class _Retracer:
     ) -> None:
         inventory = index.inventory
         self._view: View = inventory.view(n)
-        self._allows_repeated_shares = index.cluster.release.allows_several_shares_per_request
+        self._release = index.cluster.release
         self._node_name = index.cluster.node_names[n]
         self._specs = specs
         self._partial = PartialAllocation(specs, claims, inventory.counters)
@@ -113,7 +113,7 @@ class _Retracer:
             return f"{len(given)} devices for {alternative.result_name}, not {alternative.count}"
         ids = [result.id for result, _ in given]
         repeated = next((id_ for k, id_ in enumerate(ids) if id_ in ids[:k]), None)
-        if repeated is not None and not self._allows_repeated_shares:
+        if repeated is not None and not self._release.repeats_shares(alternative.device_class):
             return f"device {repeated} twice for {alternative.result_name}"
         matching = {
             device.id

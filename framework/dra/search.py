@@ -16,6 +16,7 @@ Source: k8s.io/dynamic-resource-allocation/structured at 1.34.1 (allocator_exper
 from collections.abc import Hashable, Iterator, Sequence
 from typing import Final, NamedTuple
 
+from ...models.kubernetes.gpu_sharing import DRIVER_SUFFIX
 from .allocation import Pick
 from .candidates import candidates
 from .claims import MAX_RESULTS, Alternative, ClaimSpec
@@ -259,7 +260,11 @@ class _DeviceSearch:
                 continue
             n_leaks = partial.n_leaks
             if partial.choose(position.claim, alternative, device, must=False):
-                repeatable = device.shared and self._allows_repeated_shares
+                repeatable = (
+                    device.shared
+                    and self._allows_repeated_shares
+                    and not alternative.device_class.endswith(DRIVER_SUFFIX)
+                )
                 yield position._replace(device=position.device + 1, start=k if repeatable else k + 1)
                 partial.undo(position.claim)
                 # Counters leaked in the meantime make the next device no longer equivalent.

@@ -25,12 +25,12 @@ class NodePorts(HintPlugin):
 
     def traits(self, pod: Pod) -> Hashable:
         """Return the host ports that the pod wants."""
-        return host_ports(pod, sidecars=self.gates.enabled("SidecarContainers"))
+        return host_ports(pod, sidecars=self.gates.counts_sidecar_ports)
 
     def _after_deletion(self, pod: Pod, old: Pod, new: None) -> QueueingHint:
         if not held_a_node(old):
             return skip("the deleted pod was not assigned to a node")
-        sidecars = self.gates.enabled("SidecarContainers")
+        sidecars = self.gates.counts_sidecar_ports
         if conflict(host_ports(pod, sidecars=sidecars), host_ports(old, sidecars=sidecars)):
             return queue("a requested host port was freed")
         return skip("no requested host port was freed")

@@ -439,7 +439,7 @@ class _PodParser:
         self._selectors = selectors
         self._terms = TermParser(cluster.namespaces)
         self._now = cluster.snapshot.now
-        self._has_sidecars = cluster.gates.enabled("SidecarContainers")
+        self._counts_sidecar_ports = cluster.gates.counts_sidecar_ports
         self._has_guards = cluster.gates.enabled("DisruptionPolicyInPriorityClass")
         self._has_fallback = cluster.gates.enabled("PodTopologySpreadFallbackMode")
         self._spread_args = {
@@ -470,7 +470,7 @@ class _PodParser:
             usage=(),
             score_request=(),
             nonzero=(0, 0),
-            ports=host_ports(pod, sidecars=self._has_sidecars),
+            ports=host_ports(pod, sidecars=self._counts_sidecar_ports),
             terms=self._terms.parse(pod),
             terminating=pod.is_terminating,
             preempted=terminates_by_preemption(pod),

@@ -30,7 +30,7 @@ def host_ports(pod: Pod, *, sidecars: bool = True) -> frozenset[HostPort]:
     pod : Pod
         Its other init containers are ignored, as in kube-scheduler.
     sidecars : bool
-        Whether restartable init containers exist (gate SidecarContainers).
+        Whether restartable init containers count (`FeatureGates.counts_sidecar_ports`).
     """
     containers = pod.spec.containers
     if sidecars and pod.spec.init_containers:

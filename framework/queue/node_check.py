@@ -5,6 +5,7 @@ SchedulerQueueingHints is off.
 """
 
 from collections import Counter
+from functools import partial
 
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Node
@@ -19,11 +20,12 @@ from ..index.taints import tolerates
 def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> bool:
     """Whether a pod passes the quick checks: resources, selector, name, ports and NoSchedule taints."""
     pods = objects.pods_on(node.name).values()
+    ports = partial(host_ports, sidecars=gates.counts_sidecar_ports)
     return (
         _has_room(pod, node, list(pods), gates)
         and selects(pod, node)
         and pod.spec.node_name in (None, "", node.name)
-        and not any(conflict(host_ports(pod), host_ports(other)) for other in pods)
+        and not any(conflict(ports(pod), ports(other)) for other in pods)
         and not any(
             taint.effect == "NoSchedule" and not any(tolerates(t, taint, gates) for t in pod.spec.tolerations)
             for taint in node.spec.taints

@@ -6,6 +6,9 @@ lose the nomination. A group's nominated pods bind together if enough fit, or in
 variant requires one. A pod that may not preempt because of a terminating pod on its nominated node keeps the
 nomination and waits (default_preemption.go, PodEligibleToPreemptOthers).
 
+A pod whose failed attempt is already recorded in its status (`RETRIED`, KEP-3990) is not tried in the first
+pass, or until nothing else changes if it waits for a timeout.
+
 The loop terminates: a pod binds or leaves at most once, each nomination removes a pod, and a pass that
 repeats an earlier result with no binding or removal in between is the last.
 
@@ -14,12 +17,13 @@ PodDisruptionBudget, and the *variant* is the version of the algorithm for group
 are indices into the `Cluster`.
 """
 
-from collections.abc import Hashable, Sequence
+from collections.abc import Collection, Hashable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...models.kubernetes.annotations import RETRIED
 from ...models.memory import bulk_allocation, collect_young
 from ...models.progress import ProgressListener, ignore_progress
 from ..cycle.cycle import Cycle, apply, schedule_one
@@ -34,7 +38,7 @@ from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
 from ..workload.composite_rules import gaining_groups_have_quorum
 from ..workload.cycle import schedule_group
-from ..workload.units import initial_state, scheduling_units
+from ..workload.units import group_in_cycle, initial_state, scheduling_units
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -60,6 +64,8 @@ class GreedyOutcome:
         The final state. Pods still nominated in it wait for a terminating pod.
     passes : int
         The number of passes, including the last one, which changed nothing.
+    failed : set of int
+        Those pods of `until_failure_of` that the last pass tried and neither bound nor nominated.
     """
 
     state: State
@@ -68,26 +74,42 @@ class GreedyOutcome:
     victims: list[tuple[int, int, int]] = field(default_factory=list)
     nominations: dict[int, tuple[int, tuple[int, ...]]] = field(default_factory=dict)
     passes: int = 0
+    failed: set[int] = field(default_factory=set)
 
 
-def run_to_quiescence(cluster: "Cluster", watch: ProgressListener = ignore_progress) -> GreedyOutcome:
-    """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods."""
-    run = _GreedyRun(cluster, watch)
+def run_to_quiescence(
+    cluster: "Cluster", watch: ProgressListener = ignore_progress, *, until_failure_of: Collection[int] = ()
+) -> GreedyOutcome:
+    """Run passes over the pending pods until one changes nothing; `watch` receives progress in pods.
+
+    The run also ends after a pass in which an attempt for a pod of `until_failure_of` fails.
+    """
+    run = _GreedyRun(cluster, watch, until_failure_of)
     with bulk_allocation():
-        while run.one_pass():
-            pass
+        has_changed = True
+        while has_changed and not run.outcome.failed:
+            has_changed = run.one_pass()
+            has_changed = run.release("backoff") or has_changed or run.release("timeout")
     return run.outcome
 
 
 class _GreedyRun:
     """The state of one greedy run across its passes."""
 
-    def __init__(self, cluster: "Cluster", watch: ProgressListener) -> None:
+    def __init__(self, cluster: "Cluster", watch: ProgressListener, watched: Collection[int]) -> None:
         self._cluster = cluster
         self._listener = watch
         self._pdb_tracker = PdbTracker(cluster)
         self._state = initial_state(cluster)
-        self._pending = list(cluster.pending)
+        self._watched = watched
+        # The pods that are retried later, and after what. Members of a group go with their group.
+        self._delayed = {
+            i: after
+            for i in cluster.pending
+            if (after := cluster.pods[i].pod.metadata.annotations.get(RETRIED)) in ("backoff", "timeout")
+            and group_in_cycle(cluster, i) is None
+        }
+        self._pending = [i for i in cluster.pending if i not in self._delayed]
         # Nominated pod -> its victims. A pod that is already nominated in the input has no entry.
         self._victims_of: dict[int, tuple[int, ...]] = {}
         # The attempts that failed: (equivalence key or group, state version, nominations version).
@@ -99,6 +121,15 @@ class _GreedyRun:
         self._evicted: set[int] = set()
         self._expects_failure = False  # whether the last pod failed, so that the next probably will
         self.outcome = GreedyOutcome(self._state)
+
+    def release(self, after: str) -> bool:
+        """Queue the pods that are retried after a `backoff` or a `timeout`; return whether there are any."""
+        if not (released := {i for i, reason in self._delayed.items() if reason == after}):
+            return False
+        self._delayed = {i: reason for i, reason in self._delayed.items() if i not in released}
+        queued = released.union(self._pending)
+        self._pending = [i for i in self._cluster.pending if i in queued]
+        return True
 
     def one_pass(self) -> bool:
         """Try each pending pod, remove victims and bind nominated pods; return whether anything changed."""
@@ -120,6 +151,12 @@ class _GreedyRun:
             else:
                 self._try_pod(unit, victims)
                 n_tried += 1
+        state = self._state
+        self.outcome.failed = {
+            i
+            for i in self._pending
+            if i in self._watched and state.node_of[i] < 0 and i not in state.nominated
+        }
         self._remove_victims(victims)
         lost_nomination = self._settle_nominations()
         done = {*self.outcome.node_of_new, *self._evicted}

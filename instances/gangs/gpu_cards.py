@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
 from ...models.kubernetes import gpu_sharing
-from ...models.kubernetes.gpu_sharing import Card
+from ...models.kubernetes.gpu_sharing import DRIVER_SUFFIX, Card
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.quantity import parse_quantity
 from ...models.kubernetes.requests import in_units
@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 KAI: Final = "kai"
-_DRIVER_SUFFIX: Final = ".gpu.kubestow"
 _MAX_CARDS: Final = 128  # the most devices that one ResourceSlice may have
 _UNKNOWN_MEMORY: Final = 100
 """The memory size that KAI assumes for a card without a memory label, so that fractions work."""
@@ -31,7 +30,7 @@ _UNKNOWN_MEMORY: Final = 100
 
 def driver_of(system: str) -> str:
     """Return the name of a system's driver and DeviceClass."""
-    return system + _DRIVER_SUFFIX
+    return system + DRIVER_SUFFIX
 
 
 def cards_of(node: Node, file: str) -> tuple[str, list[Card]]:
@@ -70,7 +69,7 @@ def device_class(system: str) -> DeviceClass:
 
 def with_cards(snapshot: Snapshot) -> Snapshot:
     """Add the slices that nodes lack, for each system that has a DeviceClass in the snapshot."""
-    drivers = {item.name for item in snapshot.device_classes if item.name.endswith(_DRIVER_SUFFIX)}
+    drivers = {item.name for item in snapshot.device_classes if item.name.endswith(DRIVER_SUFFIX)}
     if not drivers:
         return snapshot
     nodes_with_slices = {
@@ -91,7 +90,7 @@ def with_cards(snapshot: Snapshot) -> Snapshot:
 
 def card_sizes(snapshot: Snapshot) -> set[tuple[str, int | None]]:
     """Return the distinct pairs of a driver and the memory of one of its cards."""
-    slices = (item.spec for item in snapshot.resource_slices if item.spec.driver.endswith(_DRIVER_SUFFIX))
+    slices = (item.spec for item in snapshot.resource_slices if item.spec.driver.endswith(DRIVER_SUFFIX))
     sizes = ((spec.driver, device.attributes.get("size")) for spec in slices for device in spec.devices)
     return {(driver, size.int_value) for driver, size in sizes if size}
 

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 from typing import Any, Final, TypeVar, cast
 
 from ...models.errors import InputError
-from ...models.kubernetes.admission import PriorityClasses, admit_pods
+from ...models.kubernetes.admission import PriorityClasses, admit_pods, was_admitted
 from ...models.kubernetes.base import ParseCache, share_fields_sets
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
@@ -398,14 +398,29 @@ class Objects:
         key = (qualified_kind(item), item.key)
         self._by_key[key] = self._items[type(item)][key] = (file, place, item)
 
-    def admit_pods(self, classes: PriorityClasses) -> None:
-        """Admit the pods, once all are added. Replicas are built from their admitted first pod."""
+    def admit_pods(self, classes: PriorityClasses) -> list[str]:
+        """Admit the pods, once all are added. Replicas are built from their admitted first pod.
+
+        If no stored pod has a guard (KEP-4664), their cluster is taken to lack the feature, and they get
+        that of their class. Return the names of the classes for which this happens.
+        """
         originals: dict[int, tuple[str, Pod]] = {}
         for file, _, item in self._items[Pod].values():
             pod = item.first if type(item) is Replica else item
             originals.setdefault(id(pod), (file, pod))
-        admitted = dict(zip(originals, admit_pods(originals.values(), classes), strict=True))
+        stored = [pod for _, pod in originals.values() if was_admitted(pod)]
+        has_feature = any(
+            pod.spec.allow_disruption_by_priority_greater_than_or_equal is not None for pod in stored
+        )
+        admitted = dict(
+            zip(originals, admit_pods(originals.values(), classes, keeps_guard=has_feature), strict=True)
+        )
         self._admitted = self._built_pods(lambda pod: admitted[id(pod)])
+        specs = (admitted[id(pod)].spec for pod in (() if has_feature else stored))
+        guarded = (
+            spec for spec in specs if spec.allow_disruption_by_priority_greater_than_or_equal is not None
+        )
+        return sorted({spec.priority_class_name or "" for spec in guarded})
 
     def _built_pods(self, convert: Callable[[Pod], Pod]) -> tuple[Pod, ...]:
         items = [item for _, _, item in self._items[Pod].values()]

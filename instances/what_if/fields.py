@@ -244,4 +244,4 @@ def _admitted(changed: ChangedCluster, old: Any, new: Any) -> Any:
             if getattr(spec, field) == getattr(old.spec, field)
         }
         new = new.model_copy(update={"spec": spec.model_copy(update=update)})
-    return admit(new, PriorityClasses(changed.snapshot.priority_classes))
+    return admit(new, PriorityClasses(changed.snapshot.priority_classes), keeps_guard=True)

@@ -254,6 +254,8 @@ class Variant(StudyPart):
         As `--weight-by`.
     max_evictions, max_violations : int or None
         Limits on evictions, for both schedulers.
+    rights : str or None
+        As `--rights`.
     methods : tuple of str or None
         As `--methods`.
     """
@@ -268,6 +270,7 @@ class Variant(StudyPart):
     weight_by: str = "pods"
     max_evictions: int | None = Field(default=None, ge=0)
     max_violations: int | None = Field(default=None, ge=0)
+    rights: Literal["full", "kube-scheduler"] | None = None
     methods: Annotated[
         tuple[str, ...] | None, BeforeValidator(_as_validator(parse_methods, "--methods: "))
     ] = None

@@ -70,24 +70,32 @@ _PRIORITY_FIELDS = itemgetter(
 _AnyItem = TypeVar("_AnyItem", Pod, PodGroup, CompositePodGroup)
 
 
-def admit(item: _AnyItem, classes: PriorityClasses, file: str = "") -> _AnyItem:
+def was_admitted(pod: Pod) -> bool:
+    """Whether an API server has stored a pod, and so has filled in its fields from its class."""
+    return bool(pod.metadata.uid) and pod.spec.priority is not None
+
+
+def admit(item: _AnyItem, classes: PriorityClasses, file: str = "", *, keeps_guard: bool = False) -> _AnyItem:
     """Return a pod or pod group with its priority and related fields filled in, if missing.
 
     `priority`, `preemptionPolicy` and, for a pod, KEP-4664's `allowDisruptionByPriorityGreaterThanOrEqual`
     come from its class, or else the global default. Without a class a pod has priority 0, and a group without
     a priority takes that of its pods. Fields that are already set are kept, since changing a class does not
-    change existing pods. A new pod, however, cannot choose its own guard.
+    change existing pods. A new pod, however, cannot choose its own guard. With `keeps_guard`, a pod that
+    `was_admitted` without a guard stays without one.
 
     Raises
     ------
     InputError
         If a class is named that does not exist, and the priority is not set either.
     """
-    change = _admitted_fields(item, classes, file)
+    change = _admitted_fields(item, classes, file, keeps_guard=keeps_guard)
     return item.model_copy(update={"spec": item.spec.model_copy(update=change)}) if change else item
 
 
-def _admitted_fields(item: _AnyItem, classes: PriorityClasses, file: str) -> dict[str, Any]:
+def _admitted_fields(
+    item: _AnyItem, classes: PriorityClasses, file: str, *, keeps_guard: bool
+) -> dict[str, Any]:
     """Return the fields of a spec that admission changes. `admit_pods` lists the values that this reads."""
     spec = item.spec
     priority_class = classes.of(item, file)
@@ -102,7 +110,7 @@ def _admitted_fields(item: _AnyItem, classes: PriorityClasses, file: str) -> dic
         change["preemption_policy"] = (
             priority_class.preemption_policy if priority_class else "PreemptLowerPriority"
         )
-    if isinstance(item, Pod):
+    if isinstance(item, Pod) and not (keeps_guard and was_admitted(item)):
         guard = priority_class.allow_disruption_by_priority_greater_than_or_equal if priority_class else None
         stated = item.spec.allow_disruption_by_priority_greater_than_or_equal
         is_new = not item.spec.node_name and (
@@ -113,7 +121,9 @@ def _admitted_fields(item: _AnyItem, classes: PriorityClasses, file: str) -> dic
     return change
 
 
-def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> Iterator[Pod]:
+def admit_pods(
+    pods: Iterable[tuple[str, Pod]], classes: PriorityClasses, *, keeps_guard: bool = False
+) -> Iterator[Pod]:
     """Admit (file, pod) pairs. Pending pods that share a spec object also share the admitted spec."""
     # The keys hold ids, so each entry stores the original spec, which keeps them from being reused.
     changes: dict[Hashable, tuple[PodSpec, dict[str, Any], set[str]]] = {}
@@ -122,10 +132,10 @@ def admit_pods(pods: Iterable[tuple[str, Pod]], classes: PriorityClasses) -> Ite
         spec = pod.spec
         values, fields_set = spec.__dict__, spec.__pydantic_fields_set__
         is_pending = not values["node_name"]
-        key = (_PRIORITY_FIELDS(values), is_pending, is_pending and not pod.metadata.uid, id(fields_set))
+        key = (_PRIORITY_FIELDS(values), is_pending, not pod.metadata.uid, id(fields_set))
         entry = changes.get(key)
         if entry is None:
-            change = _admitted_fields(pod, classes, file)
+            change = _admitted_fields(pod, classes, file, keeps_guard=keeps_guard)
             entry = changes[key] = spec, change, spec.model_copy(update=change).__pydantic_fields_set__
         _, change, fields_set = entry
         new = assemble(PodSpec, values | change, fields_set) if change else spec

@@ -40,6 +40,8 @@ ADOPTED: Final = "kubestow/adopted"
 """Set on a bare pod that a workload adopts. It was not created from that workload's template."""
 VOLUME_DOUBT: Final = "kubestow/volume-doubt"
 """Set on a volume that is provisioned for a new claim: why it may be elsewhere, or never appear."""
+RETRIED: Final = "kubestow/retried"
+"""Set on a pod whose failed attempt is part of the round. It is retried after `backoff` or `timeout`."""
 UNMODELLED: Final = "kubestow/unmodelled"
 """Set when reading an object with unmodelled fields: their names, separated by spaces."""
 

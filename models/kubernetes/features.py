@@ -106,6 +106,13 @@ class FeatureGates:
     """
     on: frozenset[str] = frozenset()
     """The gates of `OPT_IN_SINCE` that were set to true."""
+    ignores_sidecar_ports: bool = field(default=False, compare=False)
+    """Whether the scheduler overlooks the host ports of sidecars, as 1.33.4 does; `known_to` sets it."""
+
+    @property
+    def counts_sidecar_ports(self) -> bool:
+        """Whether the host ports of restartable init containers count."""
+        return self.enabled("SidecarContainers") and not self.ignores_sidecar_ports
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "off", frozenset(_FORMER_NAMES.get(name, name) for name in self.off))
@@ -126,6 +133,7 @@ class FeatureGates:
             unmodelled=self.unmodelled,
             resize_by_sums=version >= KubeVersion.V1_37,
             on=self.on,
+            ignores_sidecar_ports=version < KubeVersion.V1_34,
         )
 
     @classmethod

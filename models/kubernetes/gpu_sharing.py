@@ -12,6 +12,8 @@ from typing import Final, NamedTuple
 import orjson
 
 GPU: Final = "nvidia.com/gpu"
+DRIVER_SUFFIX: Final = ".gpu.kubestow"
+"""Ends the names of the drivers and DeviceClasses into which shared cards are translated."""
 SHARE_CLAIM: Final = "kubestow-gpu"
 """The entry of `resourceClaims` that stands for a pod's shares."""
 

@@ -122,7 +122,8 @@ def after_failed_attempt(pod: Pod, since: datetime = datetime(1900, 1, 1, tzinfo
         reason="Unschedulable",
         last_transition_time=since,
     )
-    return with_status(pod, conditions=(failed,))
+    others = (each for each in pod.status.conditions if each.type != failed.type)
+    return with_status(pod, conditions=(*others, failed))
 
 
 class PodFactory:

@@ -34,10 +34,11 @@ from ...solver.deadline import monotonic, peek_clock
 from ...solver.greedy_pace import GreedyPace
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.timetable import Timetable, is_quick
-from ..assumptions import of_fit, victim_notes
+from ..assumptions import of_fit
 from ..causes.facts import fact
 from ..causes.grouping import grouped
 from ..causes.root_cause import root_cause
+from ..harm.notes import harm_notes
 from ..node_conditions import target_conditions
 from .fit_gangs import can_ungroup, solve_ungrouped
 
@@ -106,7 +107,7 @@ class _SolvedCopies(NamedTuple):
 
     round_: RoundWithCopies
     optimal: SolvedRound
-    greedy: Plan
+    greedy: SolvedRound
     fitting: Fitting
     interrupted: bool
 
@@ -146,7 +147,7 @@ class _CopySolver:
         may_add_copies = n_copies not in self.copy_limits
         fitting = _fitting(optimal.plan, round_, self.template, ungrouped, may_add_copies=may_add_copies)
         interrupted = was_interrupted or optimal.plan.stats.interrupted
-        return _SolvedCopies(round_, optimal, greedy.plan, fitting, interrupted)
+        return _SolvedCopies(round_, optimal, greedy, fitting, interrupted)
 
     def _solve_ungrouped(self, round_: RoundWithCopies, n_copies: int) -> UngroupedResult | None:
         """Solve a round with ungrouped pods, once for each size; None if its gangs cannot be ungrouped."""
@@ -212,6 +213,7 @@ def fit(
         solved = _solve_until_proven(solver.solve, n_copies, max_copies, first_share, timetable)
     round_, optimal_round, greedy, fitting, interrupted = solved
     optimal = optimal_round.plan
+    harm = tuple(harm_notes(optimal_round, greedy, deadline=timetable.end))
     time_notes = timetable.notes("greedy", "solving the round") if search.work_limit is None else ()
     stats = optimal.stats.model_copy(
         update={
@@ -234,9 +236,9 @@ def fit(
             replace(snapshot, pods=()), ((template.key, item.node) for item in fitting.nodes)
         ),
         optimal=fitting,
-        greedy=_fitting(greedy, round_, template, may_add_copies=True),
+        greedy=_fitting(greedy.plan, round_, template, may_add_copies=True),
         limits=optimal.limits,
-        notes=(*victim_notes(snapshot, optimal, greedy), *time_notes),
+        notes=(*harm, *time_notes),
         assumptions=tuple(of_fit(snapshot, template.pod, evict=request.evict)),
         stats=stats,
     )

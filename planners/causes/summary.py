@@ -13,6 +13,8 @@ from ...models.tiers import kind_of
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.plans.document import nominate_waiting, unscheduled_pods
 from ...solver.timetable import SEARCH_STAGE, Timetable
+from ..harm.extra_rights import with_extra_rights
+from ..harm.notes import harm_notes
 from .details import no_preemption
 from .evidence import contradictions, creation_failures
 from .facts import RootCause, fact
@@ -53,7 +55,7 @@ def pending_causes(
     ----------
     better : Plan, optional
         A better plan of the same round. The additional pods that it places are reported as pending only
-        because of the scheduling order.
+        because of the scheduling order, or of a right that kube-scheduler lacks.
     by_request : bool
         As in `grouped`.
     """
@@ -61,15 +63,33 @@ def pending_causes(
         return ()
     state = solved.end.copy()
     nominate_waiting(solved.outcome, state)
-    gained = set() if better is None else _gained(solved, better)
+    gained = {} if better is None else _gain_causes(solved, better)
     pods = [i for i, _ in unscheduled_pods(solved.cluster, solved.outcome)]
     causes = root_causes(state, (i for i in pods if i not in gained))
-    return grouped(state, {i: causes.get(i, _ORDER_CAUSE) for i in pods}, by_request=by_request)
+    return grouped(
+        state, {i: causes.get(i) or gained.get(i, _ORDER_CAUSE) for i in pods}, by_request=by_request
+    )
 
 
 def with_causes(solved: SolvedRound) -> Plan:
     """Return a round's plan with the causes of its unscheduled pods."""
     return solved.plan.model_copy(update={"pending_causes": pending_causes(solved)})
+
+
+def _gain_causes(solved: SolvedRound, better: Plan) -> dict[int, RootCause]:
+    """Return why only `better` places some pods. It may have used an extra right for a replica."""
+    pods, index = solved.cluster.pods, solved.cluster.pod_index
+    right_by_pod = {index[key]: entry.right for entry in better.extra_rights for key in entry.pods}
+    gained = _gained(solved, better)
+    unused: dict[int, list[str]] = defaultdict(list)
+    for i in sorted(right_by_pod.keys() - gained):
+        unused[pods[i].cls_ignoring_claims].append(right_by_pod[i])
+    causes = {}
+    for i in sorted(gained):
+        of_replicas = unused[pods[i].cls_ignoring_claims]
+        right = right_by_pod.get(i) or (of_replicas.pop() if of_replicas else None)
+        causes[i] = RootCause("order", fact("extra-right", right=right)) if right else _ORDER_CAUSE
+    return causes
 
 
 def _gained(solved: SolvedRound, better: Plan) -> set[int]:
@@ -113,6 +133,7 @@ def pending_summary(
     greedy = solve_greedy_round(options.applied_to(snapshot), watch=watch, time_limit=options.time_limit)
     timetable.end_stage("greedy and its replay")
     plan, causes = greedy.plan, pending_causes(greedy, by_request=True)
+    harm = tuple(harm_notes(greedy, deadline=timetable.end))
     recorded = (*contradictions(snapshot, plan), *creation_failures(snapshot))
     selectors, starting = ineffective_selectors(greedy.cluster), _starting_pods(snapshot)
     # The summary is complete once it is known which further pods another order would place.
@@ -122,7 +143,9 @@ def pending_summary(
         seconds = _ORDER_SHARE * timetable.end.remaining
         if not complete and seconds > _MIN_ROUNDS * plan.stats.wall_seconds and not interrupted:
             search = replace(options, time_limit=seconds, outer_time_limit=options.time_limit)
-            best = solve_round(snapshot, search, progress, watch=watch, like=greedy.cluster).plan
+            best = with_extra_rights(
+                solve_round(snapshot, search, progress, watch=watch, like=greedy.cluster)
+            )
             causes, interrupted = pending_causes(greedy, best, by_request=True), best.stats.interrupted
             # That is known if every tier is proven, down to the last one that counts placed pods.
             placements = [k for k, tier in enumerate(best.tiers) if kind_of(tier.name) == "scheduled"]
@@ -131,7 +154,7 @@ def pending_summary(
         if not interrupted:
             causes, interrupted = with_fixes(greedy, causes, options, timetable.end, watch)
     return PendingSummary(
-        notes=timetable.notes("greedy", "finding the causes"),
+        notes=(*harm, *timetable.notes("greedy", "finding the causes")),
         instance=plan.instance,
         pending=len(plan.placed()) + len(plan.unschedulable),
         scheduled=len(plan.placed()),

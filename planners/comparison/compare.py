@@ -14,6 +14,9 @@ from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantP
 from ...models.progress import ignore_progress
 from ...models.tiers import importance, kind_of
 from ...solver.api import SolveOptions, solve, solve_both_rounds
+from ...solver.deadline import NEVER, Deadline
+from ..harm.extra_rights import with_extra_rights
+from ..harm.notes import harm_notes
 from .given import score_given
 from .sparing import sparing_prediction
 from .without_violations import with_alternative
@@ -63,11 +66,19 @@ def compare(
     # `follow_up` tells the search how much time to leave for the alternative without violations.
     follow_up = sparing_prediction if without_violations else None
 
+    harm: list[str] = []
+
     def explain(best: SolvedRound, baseline: SolvedRound) -> tuple[Plan, Plan]:
-        greedy = baseline.plan
-        if diagnose and greedy.unschedulable and not best.plan.stats.interrupted:
-            greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, best.plan)})
-        return with_alternative(best, options, watch) if without_violations else best.plan, greedy
+        optimal, greedy = with_extra_rights(best), baseline.plan
+        if diagnose and greedy.unschedulable and not optimal.stats.interrupted:
+            greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, optimal)})
+        deadline = (
+            NEVER if options.work_limit else Deadline.after(options.time_limit - optimal.stats.wall_seconds)
+        )
+        harm.extend(harm_notes(best, baseline, deadline=deadline))
+        return with_alternative(
+            replace(best, plan=optimal), options, watch
+        ) if without_violations else optimal, greedy
 
     best, baseline = solve_both_rounds(
         snapshot,
@@ -81,7 +92,7 @@ def compare(
     )
     optimal, greedy = best.plan, baseline.plan
     running = running_pods(best.cluster, optimal, greedy)
-    comparison = compared(optimal, greedy).model_copy(update={"running": running})
+    comparison = compared(optimal, greedy).model_copy(update={"running": running, "notes": tuple(harm)})
     if given_round:
         comparison = comparison.model_copy(update={"given": given_round.plan})
     if not without_evictions or optimal.stats.interrupted:

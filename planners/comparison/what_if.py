@@ -9,10 +9,8 @@ compares the two tier by tier and pod by pod. The *tiers* are the terms of the l
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
-from ...framework.build import build_cluster
-from ...framework.rules.spread import fallen_back_constraints
 from ...instances.parsing.objects import first_few
 from ...instances.what_if.apply import apply_changes
 from ...models.checkpoints import with_checkpoints
@@ -20,7 +18,6 @@ from ...models.errors import KubestowError, is_interrupt
 from ...models.inputs.changes import Outage, ZoneDown
 from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.daemons import belongs_to_node
-from ...models.lifecycle.pod_factory import after_failed_attempt
 from ...models.lifecycle.quotas import with_uncharged_pods
 from ...models.plan_model import VerdictCondition
 from ...models.progress import ignore_progress
@@ -36,8 +33,12 @@ from ...models.results.what_if import (
 from ...models.tiers import importance, in_order
 from ...simulation.node_pods import NewNodePodFactory
 from ...solver.api import SolveOptions, solve_both_rounds, solve_greedy_round
-from ..assumptions import of_changes, ordinal_conditions, template_conditions, victim_notes
+from ...solver.deadline import NEVER, Deadline
+from ..assumptions import of_changes, ordinal_conditions, template_conditions
 from ..causes.summary import with_causes
+from ..first_attempt import after_first_attempt, after_timeout
+from ..harm.extra_rights import with_extra_rights
+from ..harm.notes import harm_notes
 from ..node_conditions import target_conditions
 from .rollouts import with_rollouts
 
@@ -63,6 +64,13 @@ _NEW_AND_PLACED: Final = "comes"
 _NEW_AND_PENDING: Final = "queues"
 _LOST_WITHOUT_REPLACEMENT: Final = "lost"
 _NO_LONGER_NEEDED: Final = "removed"
+
+
+class _Solved(NamedTuple):
+    """Both plans of a round, and the notes on their harm."""
+
+    round_: Round
+    harm: tuple[str, ...]
 
 
 def what_if(
@@ -107,7 +115,7 @@ def what_if(
     begin("")
     before = _solve_both(snapshot, options, progress, watch, waited)
     results: list[WhatIfScenario] = []
-    interrupted = _was_interrupted(before)
+    interrupted = _was_interrupted(before.round_)
     try:
         for changed in scenarios:
             if interrupted:
@@ -132,7 +140,7 @@ def what_if(
     )
     return WhatIf(
         instance=snapshot.name,
-        before=before,
+        before=before.round_,
         scenarios=tuple(results),
         interrupted=interrupted,
         conditions=conditions,
@@ -146,23 +154,23 @@ def _all_nodes(snapshot: Snapshot, changed: ChangedCluster) -> tuple[Node, ...]:
 
 def _solve_scenario(
     snapshot: Snapshot,
-    before: Round,
+    solved_before: _Solved,
     changed: ChangedCluster,
     options: SolveOptions | None,
     progress: ProgressCallback | None,
     watch: ProgressListener,
 ) -> WhatIfScenario:
-    """Solve the changed cluster, and compare it with `before`, the solved round of `snapshot`."""
+    """Solve the changed cluster, and compare it with the solved round of `snapshot`."""
     with_daemons, daemons = with_daemons_and_budgets(snapshot, changed)
     changed, rollouts = with_rollouts(replace(changed, snapshot=with_daemons))
-    snapshot_after = changed.snapshot
-    after = (
-        before
+    snapshot_after, before = after_first_attempt(changed.snapshot), solved_before.round_
+    after, harm = (
+        solved_before
         if snapshot_after == snapshot
         else _solve_both(snapshot_after, options, progress, watch, waited=0.0)
     )
     if with_fallbacks := _with_fallbacks(snapshot_after, changed, after.optimal, after.greedy):
-        after = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
+        after, harm = _solve_both(with_fallbacks, options, progress, watch, waited=0.0)
     if conditions := tuple(ordinal_conditions(changed, after.optimal)):
         optimal = after.optimal.model_copy(update={"conditions": after.optimal.conditions + conditions})
         after = Round(optimal=optimal, greedy=after.greedy)
@@ -170,7 +178,7 @@ def _solve_scenario(
     outage_notes = _outage_notes(snapshot, changed, greedy_nodes, options)
     changed = replace(
         changed,
-        notes=(*changed.notes, *outage_notes, *victim_notes(snapshot_after, after.optimal, after.greedy)),
+        notes=(*changed.notes, *outage_notes, *harm),
     )
     scenario = _scenario_result(snapshot, changed, snapshot_after, daemons, before, after)
     return scenario.model_copy(update={"rollouts": rollouts})
@@ -182,28 +190,28 @@ def _solve_both(
     progress: ProgressCallback | None,
     watch: ProgressListener,
     waited: float,
-) -> Round:
-    optimal, greedy = solve_both_rounds(
-        snapshot, options or SolveOptions(), progress, watch=watch, waited=waited
-    )
-    return Round(optimal=with_causes(optimal), greedy=with_causes(greedy))
+) -> _Solved:
+    options = options or SolveOptions()
+    deadline = NEVER if options.work_limit else Deadline.after(options.time_limit)
+    optimal, greedy = solve_both_rounds(snapshot, options, progress, watch=watch, waited=waited)
+    round_ = Round(optimal=with_extra_rights(optimal, with_causes(optimal)), greedy=with_causes(greedy))
+    return _Solved(round_, tuple(harm_notes(optimal, greedy, deadline=deadline)))
 
 
-def _with_fallbacks(snapshot: Snapshot, changed: ChangedCluster, *plans: Plan) -> Snapshot | None:
-    """Return the snapshot with a failed attempt recorded on each new or recreated pod that stayed pending.
+def _with_fallbacks(
+    snapshot: Snapshot, changed: ChangedCluster, optimal: Plan, greedy: Plan
+) -> Snapshot | None:
+    """Return the snapshot after a timeout of each new or recreated pod that stayed pending.
 
-    A spread constraint with `fallbackCriteria` becomes soft after a failed attempt, so the caller must solve
-    that snapshot again. Return None if no constraint becomes soft.
+    A spread constraint with `fallbackCriteria` may then be soft, so the caller must solve again.
+    Return None if no constraint becomes soft.
     """
-    unscheduled = {item.pod for plan in plans for item in plan.unschedulable}
+    left_by_greedy = {item.pod for item in greedy.unschedulable}
+    unscheduled = left_by_greedy.union(item.pod for item in optimal.unschedulable)
     failed = unscheduled & {*changed.new_pods, *changed.recreated}
-    if not failed or any(plan.stats.interrupted for plan in plans):
+    if not failed or optimal.stats.interrupted or greedy.stats.interrupted:
         return None
-    tried = {pod.key: after_failed_attempt(pod) for pod in snapshot.pods if pod.key in failed}
-    cluster = build_cluster(replace(snapshot, pods=tuple(tried.values())))
-    if not any(fallen_back_constraints(cluster, i) for i in cluster.pending):
-        return None
-    return replace(snapshot, pods=tuple(tried.get(pod.key, pod) for pod in snapshot.pods))
+    return after_timeout(snapshot, failed, left_by_greedy)
 
 
 def _outage_notes(
@@ -228,9 +236,9 @@ def _outage_notes(
         return
     with_daemons, _ = with_daemons_and_budgets(snapshot, outage)
     outage, _ = with_rollouts(replace(outage, snapshot=with_daemons))
-    cluster = (options or SolveOptions()).applied_to(outage.snapshot)
+    cluster = (options or SolveOptions()).applied_to(after_first_attempt(outage.snapshot))
     plan = solve_greedy_round(cluster).plan
-    if with_fallbacks := _with_fallbacks(cluster, outage, plan):
+    if with_fallbacks := _with_fallbacks(cluster, outage, plan, plan):
         plan = solve_greedy_round(with_fallbacks).plan
     running_if_deleted = {pod for pod, node in final_nodes.items() if node}
     running_in_outage = {pod for pod, node in _final_nodes(cluster, plan, outage.unreachable).items() if node}

@@ -11,6 +11,7 @@ Their fields are the fact's `values`, and:
 
 from typing import Final
 
+from ...framework.definitions.rights import RIGHTS
 from ...models.kubernetes.annotations import IS_DEFAULT_CLASS, SELECTED_NODE
 
 _LOSES_DATA: Final = "recreate the PersistentVolumeClaim, which loses its data"
@@ -285,6 +286,7 @@ _OTHER_PODS: Final = {
     "gang": ("each member fits alone, but the pod group does not fit as a whole", ""),
     "unused": ("this plan leaves enough free capacity unused", ""),
     "order": ("can fit, but not in kube-scheduler's order", ""),
+    "extra-right": ("can fit by a preemption, but kube-scheduler does not {right}", ""),
 }
 _CROWDED: Final = "share one {key} despite their preferred anti-affinity, which this goal does not count"
 _PLANS: Final = {
@@ -309,5 +311,6 @@ SPECIAL_VALUES: Final[dict[tuple[str, str | int], str]] = {
     ("resource", "pods"): "pod slots",
     ("controller", "DaemonSet"): "keep the DaemonSet off it",
     ("controller", ""): "select another node",
+    **{("right", name): right.action for name, right in RIGHTS.items()},
 }
 """The words for the values that are not shown as they are, by field and value."""

@@ -23,6 +23,7 @@ from ..terminal.view import EVERYTHING, View
 from .conditions import greedy_label
 from .exposure import drawback_lines, exposure_section
 from .plan import describe_limits, summary, verdict, without_violations_lines
+from .rights import n_relying, rights_lines
 
 
 def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> RenderableType:
@@ -48,7 +49,14 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         *view.filter_note,
         *(Text(line, style="bold") for line in findings[1:]),
         *(Text(line, no_wrap=True, overflow="ignore") for line in move_advice(comparison, view.source)),
-        *(Text(line, "yellow") for line in (*without_violations_lines(optimal), *drawback_lines(comparison))),
+        *(
+            Text(line, "yellow")
+            for line in (
+                *rights_lines(optimal),
+                *without_violations_lines(optimal),
+                *drawback_lines(comparison),
+            )
+        ),
     ]
     if not greedy.stats.admissible:
         parts.append(
@@ -138,7 +146,21 @@ def _deciding_tier(comparison: Comparison) -> ComparedTier | None:
 
 
 def comparison_conclusion(comparison: Comparison) -> str:
-    """Return a one-sentence conclusion."""
+    """Return the conclusion, which says if the optimum's lead may come from rights that greedy lacks."""
+    tier, optimal = _deciding_tier(comparison), comparison.optimal
+    if tier is None or not optimal.extra_rights:
+        return _conclusion(comparison)
+    level = tier_names.level_tier(tier.name)
+    # Pods of a lower priority cannot improve a tier of this one.
+    priorities = {e.priority for e in optimal.extra_rights if level is None or e.priority >= level.priority}
+    if not (n_pods := sum(n_relying(optimal, priority) for priority in priorities)):
+        return _conclusion(comparison)
+    pods = count(n_pods, "pod") + ("" if level is None else " of at least this priority")
+    caveat = f"The optimum places {pods} by preemptions that kube-scheduler does not make."
+    return f"{_conclusion(comparison)} {caveat}"
+
+
+def _conclusion(comparison: Comparison) -> str:
     tier, awaiting = _deciding_tier(comparison), _awaiting_victims(comparison)
     if tier is None and comparison.first_difference:
         return (

@@ -26,6 +26,7 @@ from ..terminal.tiers import is_trivial, tiers_section
 from ..terminal.view import EVERYTHING, View
 from .conditions import greedy_label
 from .exposure import exposure_lines
+from .rights import rights_lines
 
 INADMISSIBLE: Final = (
     "not admissible: it wastes an eviction, evicts a pod bound in this round, or evicts part of a "
@@ -114,11 +115,11 @@ def headline(plan: Plan) -> list[RenderableType]:
 
 
 def warning_lines(plan: Plan) -> list[str]:
-    """Return the lines on a plan's PDB violations and exposed workloads."""
+    """Return the lines on a plan's extra rights, PDB violations and exposed workloads."""
     exposure = exposure_lines(
         plan.exposure, is_searched=plan.scheduler == "optimal" and not plan.stats.interrupted
     )
-    return [*without_violations_lines(plan), *exposure]
+    return [*rights_lines(plan), *without_violations_lines(plan), *exposure]
 
 
 def without_violations_lines(plan: Plan) -> list[str]:

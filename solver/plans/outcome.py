@@ -70,12 +70,15 @@ class SolvedRound:
     cluster : Cluster
     end : State
         The final state of the replay; read-only.
+    baseline : (Outcome, tuple) or None
+        Greedy's outcome and its tier values, for a finished optimal plan.
     """
 
     plan: Plan
     outcome: Outcome
     cluster: Cluster
     end: State
+    baseline: tuple[Outcome, tuple[int, ...]] | None = None
 
 
 def dump(cluster: Cluster, outcome: Outcome) -> dict[str, Any]:

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
+from ...framework.planning.measures.running_gangs import broken_gangs
 from ..deadline import NEVER, Deadline
 from ..ordering.deferring import apply_with_retries
 from ..plans.objective import end_state, evaluate_outcome
@@ -53,8 +54,15 @@ class EditablePlan:
         value = evaluate_outcome(self.cluster, outcome, self.prefer, end=end)
         if not value.within_limits or value.costs > self.value.costs:
             return False
+        if value.costs == self.value.costs and self._n_broken_gangs(outcome) > self._n_broken_gangs(
+            self.outcome
+        ):
+            return False
         self.outcome, self.value, self.end = outcome, value, end
         return True
+
+    def _n_broken_gangs(self, outcome: Outcome) -> int:
+        return len(broken_gangs(self.cluster, outcome.placed, outcome.victims))
 
 
 def apply_by_bisection(

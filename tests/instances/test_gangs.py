@@ -25,6 +25,7 @@ from support.builders.ecosystem import (
     template,
     workload,
 )
+from support.releases import each_release  # noqa: F401
 
 import kubestow
 from kubestow.instances.anonymous.secrets import without_secrets

@@ -7,6 +7,7 @@ import yaml
 from support.assertions.plans import SHORT_SOLVE_OPTIONS
 from support.builders.ecosystem import obj, placed_count, solve
 from support.builders.what_if import changed
+from support.releases import each_release  # noqa: F401
 
 import kubestow
 from kubestow.api.notes import conditions_on
@@ -319,3 +320,10 @@ def test_percentage_of_hami_is_taken_of_a_new_card():
     snapshot = snapshot_of([hami_node("n", 1), *numbered(hami_pod, 5, mem_percentage=50)])
     after = changed(snapshot, {"addNodes": "new"}, groups=[small])
     assert len(solve_round(after.snapshot, SHORT_SOLVE_OPTIONS).plan.placed()) == 4
+
+
+@pytest.mark.parametrize("n_cards, n_placed", [(2, 1), (3, 0), (5, 0)])
+def test_hami_request_needs_as_many_distinct_cards_as_it_asks_for(n_cards, n_placed):
+    result = solve([hami_node("n", 2), hami_pod("p", cards=n_cards, mem=1000)])
+    assert (len(result.placed), result.proven) == (n_placed, True)
+    assert kubestow.check(result).holds

@@ -4,6 +4,7 @@ import json
 
 import pytest
 from support.builders.ecosystem import KUEUE, RACK, nodes, obj, queue, solve, template
+from support.releases import each_release  # noqa: F401
 
 from kubestow.api.saving import save_snapshot
 from kubestow.instances.anonymous.secrets import without_secrets

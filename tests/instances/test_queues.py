@@ -20,6 +20,7 @@ from support.generators.quotas import (
     kueue_job,
     resource_groups,
 )
+from support.releases import each_release  # noqa: F401
 
 import kubestow
 from kubestow.api.notes import conditions_on

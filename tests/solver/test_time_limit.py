@@ -21,8 +21,9 @@ from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models import checkpoints
-from kubestow.planners.apply import unsteered
 from kubestow.planners.comparison.compare import compare
+from kubestow.planners.harm import cascade
+from kubestow.planners.harm.notes import harm_notes
 from kubestow.solver import api, round_run
 from kubestow.solver.arrays.costs import build_costs
 from kubestow.solver.arrays.model import build_model
@@ -233,7 +234,7 @@ def test_a_late_run_omits_only_the_messages_of_unscheduled_pods(monkeypatch):
 
 def test_the_warning_of_further_preemption_is_a_guess_if_no_time_is_left(monkeypatch):
     solved = api.solve_round(contested(), replace(OPTIONS, work_limit=0.1))
-    assert "would preempt" in unsteered.cascade_notes(solved)[0]
-    monkeypatch.setattr(unsteered, "_MIN_CASCADE_SECONDS", 0.0)
-    monkeypatch.setattr(unsteered, "with_replacements", pytest.fail)
-    assert "may preempt them in turn" in unsteered.cascade_notes(solved, Deadline(0.0))[0]
+    assert "would preempt" in next(harm_notes(solved))
+    monkeypatch.setattr(cascade, "_MIN_CASCADE_SECONDS", 0.0)
+    monkeypatch.setattr(cascade, "with_replacements", pytest.fail)
+    assert "may preempt them in turn" in next(harm_notes(solved, deadline=Deadline(0.0)))

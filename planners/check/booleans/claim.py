@@ -110,16 +110,20 @@ class ClaimVariables:
 
     def _choices(self) -> Iterator[tuple[str, RequestChoice]]:
         # In some releases, all the devices that a request counts may be shares of the same device.
-        may_repeat = self._devices.release.allows_several_shares_per_request
+        may_repeat = self._devices.release.repeats_shares
         for request in self.spec.requests:
             if request.exactly is not None:
                 device_request = request.exactly
                 yield (
                     request.name,
-                    RequestChoice(request.name, device_request, device_request.count if may_repeat else 1),
+                    RequestChoice(
+                        request.name,
+                        device_request,
+                        device_request.count if may_repeat(device_request.device_class_name) else 1,
+                    ),
                 )
             for other in request.first_available:
-                max_uses = other.count if may_repeat else 1
+                max_uses = other.count if may_repeat(other.device_class_name) else 1
                 yield f"{request.name}/{other.name}", RequestChoice(request.name, other, max_uses)
 
     def _add_device_variables(self, name: str, choice: RequestChoice) -> None:

@@ -30,8 +30,10 @@ from ....models.results.suggest import SuggestDocument, Suggestion, Suggestions
 from ....solver.api import solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
-from ...assumptions import of_suggestions, template_conditions, victim_note, victim_notes
+from ...assumptions import of_suggestions, template_conditions
 from ...causes.facts import fact
+from ...harm.notes import harm_notes, victim_notes
+from ...harm.preemptions import Preemptions
 from ...interruption import Interruption
 from ...node_conditions import target_conditions
 from ...unchecked_proofs import note_unchecked
@@ -147,12 +149,14 @@ def suggest(
         answers[question] = question.answer()
     asked_pods = {key for answer in answers.values() for key in answer.pods}
     victims = {key for item in before.plan.nominations if item.pod in asked_pods for key in item.victims}
-    notes = list(victim_notes(snapshot, before.plan))
+    notes = list(harm_notes(before, deadline=cutoff))
     for question in questions:
         for k, suggestion in enumerate(answers[question].suggestions):
             if suggestion.evicted:  # only its further victims, but all count against a Job's retries
-                evicted = question.results.helpful_trials[k].evicted
-                notes += victim_note(snapshot, evicted, f"suggestion {k + 1} for {question.subject.name}")
+                trial = question.results.helpful_trials[k]
+                source = f"suggestion {k + 1} for {question.subject.name}"
+                preemptions = Preemptions(source, snapshot, trial.placed, trial.evicted, index=before.cluster)
+                notes += victim_notes(preemptions, cutoff)
     return SuggestDocument(
         notes=tuple(notes),
         conditions=(

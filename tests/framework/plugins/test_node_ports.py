@@ -4,6 +4,9 @@ import pytest
 from support.builders.core import node, pod
 from support.runners.filters import PodProbe
 
+import kubestow as ks
+from kubestow.models.kubernetes.pod import Pod
+
 TAKEN = {"a": "U NodePorts: node(s) didn't have free ports for the requested pod ports"}
 
 
@@ -65,3 +68,15 @@ def test_filter_rejects_conflicting_host_port(holder, p, rejected):
 def test_sidecar_port_is_ignored_without_gate():
     holder = with_init(pod("v"), sidecar=True).on("a")
     assert PodProbe(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}
+
+
+@pytest.mark.parametrize("release, n_placed", [("1.33", 2), ("1.34", 1)])
+def test_host_ports_of_sidecars_count_from_1_34(release, n_placed):
+    sidecar = {"name": "proxy", "restartPolicy": "Always", "ports": [{"containerPort": 80, "hostPort": 80}]}
+    spec = {"initContainers": [sidecar], "containers": [{"name": "main"}]}
+    pods = [
+        Pod.model_validate({"metadata": {"name": name, "namespace": "default"}, "spec": spec})
+        for name in "pq"
+    ]
+    compared = ks.compare(ks.cluster(ks.node("n"), *pods, kube_version=release), work_limit=1)
+    assert (len(compared.optimal.placed), len(compared.greedy.placed)) == (n_placed, n_placed)

@@ -1,0 +1,64 @@
+"""Describe the harm of preemptions to their victims' workloads, and of a plan compared with greedy's."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ...framework.planning.measures.running_gangs import broken_gangs
+from ...models.lifecycle.deletions import deleted_with_victims
+from ...solver.deadline import NEVER, Deadline
+from ..assumptions import assumption_about
+from .cascade import describe_cascade
+from .extra_rights import relying_pods
+from .preemptions import Preemptions
+from .shortfall import describe_shortfall
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator
+
+    from ...solver.plans.outcome import SolvedRound
+
+
+def harm_notes(*rounds: SolvedRound, deadline: Deadline = NEVER) -> Iterator[str]:
+    """Yield the notes on all harm of some plans."""
+    for solved in rounds:
+        yield from victim_notes(Preemptions.of_plan(solved.cluster, solved.plan), deadline)
+        yield from shortfall_notes(solved)
+
+
+def victim_notes(preemptions: Preemptions, deadline: Deadline = NEVER) -> Iterator[str]:
+    """Yield the notes on what follows from some evictions."""
+    snapshot, source, victims = preemptions.snapshot, preemptions.source, set(preemptions.victims)
+    evicted = (
+        [pod for pod in snapshot.pods if pod.key in victims and not pod.is_terminating] if victims else []
+    )
+    if not evicted:
+        return
+    if cascade := describe_cascade(preemptions, evicted, deadline):
+        yield f"once recreated, {cascade}; {source} does not count such evictions"
+    if any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in evicted):
+        outcome = preemptions.outcome_on(preemptions.cluster)
+        broken = broken_gangs(preemptions.cluster, outcome.placed, outcome.victims)
+        yield from assumption_about(
+            f"{source} takes running gangs below their minCount",
+            (f"{group.key} ({n_members} of {group.quorum})" for group, n_members in broken),
+        )
+    yield from assumption_about(
+        f"after the preemptions of {source}, controllers also delete these pods",
+        deleted_with_victims(snapshot, {pod.key for pod in evicted}),
+    )
+
+
+def shortfall_notes(solved: SolvedRound) -> Iterator[str]:
+    """Yield a note if the optimal plan leaves fewer pods or devices running than greedy's."""
+    if text := describe_shortfall(solved):
+        yield text
+
+
+def rights_notes(preemptions: Preemptions, keys: Collection[str]) -> Iterator[str]:
+    """Yield a note for each right that kube-scheduler lacks, and on which one of some pods relies."""
+    if preemptions.victims:
+        cluster = preemptions.cluster
+        relying = relying_pods(cluster, preemptions.outcome_on(cluster))
+        for right in dict.fromkeys(right for i, right in relying.items() if cluster.pods[i].key in keys):
+            yield f"kube-scheduler does not {right.action}, as {preemptions.source} does; see --rights"

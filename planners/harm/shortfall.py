@@ -1,0 +1,80 @@
+"""Find what runs after greedy's plan but not after the optimal one, and the tier that outranks it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from fractions import Fraction
+from typing import TYPE_CHECKING
+
+from ...framework.dra.capacity import capacities
+from ...framework.dra.index import device_index
+from ...solver.plans.objective import end_state
+
+if TYPE_CHECKING:
+    from ...framework.index.cluster import Cluster
+    from ...framework.state.state import State
+    from ...solver.plans.outcome import Outcome, SolvedRound
+
+
+def describe_shortfall(solved: SolvedRound) -> str:
+    """Say which totals are below greedy's, and why; empty if none is, or if greedy's plan is unknown.
+
+    The totals are the running pods, their extended resources such as GPUs, and the DRA devices in use.
+    """
+    if solved.baseline is None:
+        return ""
+    cluster, (greedy, greedy_values) = solved.cluster, solved.baseline
+    pairs = zip(solved.plan.tiers, greedy_values, strict=True)
+    if (deciding := next(((a, b) for a, b in pairs if a.value != b), None)) is None:
+        return ""
+    ours, theirs = _running(cluster, solved.outcome), _running(cluster, greedy)
+    if device_index(cluster) is not None:
+        ours |= _devices_in_use(solved.end)
+        theirs |= _devices_in_use(end_state(cluster, greedy))
+    fewer = [
+        f"{name}: {own:g} against {other:g}"
+        for name in theirs
+        if (own := round(float(ours.get(name, 0)), 1)) < (other := round(float(theirs[name]), 1))
+    ]
+    if not fewer:
+        return ""
+    tier, greedy_value = deciding
+    return (
+        f"less runs after the optimal plan than after greedy's ({'; '.join(fewer)}), because "
+        f"{tier.name} ranks first: {tier.value} against {greedy_value}"
+    )
+
+
+def _running(cluster: Cluster, outcome: Outcome) -> dict[str, int | Fraction]:
+    """Return the number of pods that run after a plan, and their extended resources."""
+    pods = [i for i in cluster.bound if i not in outcome.victims and not cluster.pods[i].terminating]
+    pods += outcome.placed
+    extended = {name: r for name, r in cluster.resource_index.items() if "/" in name}
+    return {"pods": len(pods), **{name: int(cluster.usage[pods, r].sum()) for name, r in extended.items()}}
+
+
+def _devices_in_use(state: State) -> dict[str, int | Fraction]:
+    """Return the devices in use by driver. A share counts as its largest part of any capacity."""
+    index = device_index(state.cluster)
+    assert index is not None
+    specs = {device.id: device.spec for device in index.inventory.devices}
+    in_use: Counter[str] = Counter()
+    shares: dict[str, Fraction] = {}
+    for allocation in state.claims.allocations.values() if state.claims else ():
+        for result in (each for each in allocation.results if not each.admin):
+            name = f"devices of {result.id.driver}"
+            totals = (
+                capacities(specs[result.id], result.id.driver)
+                if result.consumed and result.id in specs
+                else {}
+            )
+            parts = [
+                amount / totals[key].value
+                for key, amount in result.consumed
+                if key in totals and totals[key].value
+            ]
+            if parts:
+                shares[name] = shares.get(name, Fraction(0)) + max(parts)
+            else:
+                in_use[name] += 1
+    return {name: in_use[name] + shares.get(name, 0) for name in sorted({*in_use, *shares})}
