@@ -51,6 +51,7 @@ if TYPE_CHECKING:
     )
     from .api.round_view import RoundView
     from .api.rounds import compare, explain, fit, greedy, pending, solve, trace, why
+    from .api.scenarios import load_scenario
     from .api.simulations import simulate
     from .api.studies import Study
     from .api.study_results import Studied, StudiedFolder
@@ -103,6 +104,7 @@ __all__ = [
     "group",
     "live",
     "load",
+    "load_scenario",
     "namespace",
     "node",
     "on",
@@ -159,6 +161,7 @@ _EXPORTS = {
     ),
     "api.round_view": ("RoundView",),
     "api.rounds": ("compare", "explain", "fit", "greedy", "pending", "solve", "trace", "why"),
+    "api.scenarios": ("load_scenario",),
     "api.simulations": ("simulate",),
     "api.studies": ("Study",),
     "api.study_results": ("Studied", "StudiedFolder"),

@@ -8,13 +8,13 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ..instances import catalogue, scenarios
 from ..instances.inputs.placements import returned_placements
 from ..instances.parsing.files import read_files
 from ..instances.scenarios.loader import load_scenario
-from ..instances.scenarios.streams import with_load
+from ..instances.scenarios.streams import repeats_a_trace, with_load, with_seed
 from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
@@ -31,6 +31,8 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
     from .external import ExternalScheduler, SchedulerFunction
+
+_SAME_JOBS: Final = "all seeds replay the same jobs, so they are no replicates; give the table a jitter"
 
 
 @dataclass(frozen=True)
@@ -59,7 +61,7 @@ class ScenarioOrigin:
         scenario = self.by_gates[gates]
         if self.load_factor != 1:
             scenario = with_load(scenario, self.load_factor)
-        return replace(scenario, snapshot=snapshot, seed=self.seed)
+        return with_seed(replace(scenario, snapshot=snapshot), self.seed)
 
 
 def instances_of_scenario(source: Source, file: str, gates: Iterable[str]) -> Iterator[Instance]:
@@ -76,6 +78,8 @@ def instances_of_scenario(source: Source, file: str, gates: Iterable[str]) -> It
     digest = digest_of([*read_files([path]), *(("", content) for content in contents)])
     if unknown := source.arguments.keys() - {"load"}:
         raise KubestowError(f"with: a scenario takes only load, not {min(unknown)}")
+    if "seeds" in source.model_fields_set and len(source.seeds) > 1 and repeats_a_trace(default):
+        by_gates = {key: replace(each, notes=(*each.notes, _SAME_JOBS)) for key, each in by_gates.items()}
     for arguments in source.combinations():
         load = _checked_load(default, arguments["load"]) if arguments else 1.0
         for seed in source.seeds if "seeds" in source.model_fields_set else (default.seed,):

@@ -1,7 +1,6 @@
 """Read a document's maps field by field, reporting errors with their path; unread fields are errors."""
 
 from collections.abc import Callable, Mapping, Sequence
-from math import isfinite
 from typing import Any, Final, TypeVar
 
 from ...models.errors import InputError
@@ -111,8 +110,10 @@ class Section:
         """Return a non-negative number."""
 
         def parse(value: Any) -> float:
-            if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 <= value < 1e12:
+            if isinstance(value, bool) or not isinstance(value, (int, float)) or not value >= 0:
                 raise ValueError(f"must be a non-negative number, not {value!r}")
+            if value >= 1e12:
+                raise ValueError(f"must be less than 1e12, not {value!r}")
             return float(value)
 
         result: float = self.parsed(field, parse, default)
@@ -123,8 +124,10 @@ class Section:
 
         def parse(value: Any) -> int:
             seconds = parse_duration(value)
-            if not isfinite(seconds) or not 0 <= seconds < 1e9:
+            if not seconds >= 0:
                 raise ValueError("must be a non-negative duration")
+            if seconds >= 1e9:
+                raise ValueError("must be shorter than 30 years")
             return round(seconds * SECOND)
 
         result: int = self.parsed(field, parse, default)

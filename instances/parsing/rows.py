@@ -3,7 +3,6 @@
 import csv
 import io
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
 from typing import NoReturn
 
 from ...models.errors import InputError
@@ -12,7 +11,7 @@ from .documents import as_utf8
 # The most digits that always fit an int64.
 _DIGITS = 18
 # The heading is looked for among this many first lines.
-_HEADING_WITHIN = 20
+HEADING_WITHIN = 20
 
 
 class CsvRow:
@@ -39,9 +38,7 @@ class CsvRow:
         raise InputError(self._file, f"row {self.number}", column, message)
 
 
-def rows_of(
-    path: str, content: bytes, columns: Sequence[str], name: str, header: Sequence[str] = ()
-) -> Iterator[CsvRow]:
+def rows_of(path: str, content: bytes, columns: Sequence[str], name: str) -> Iterator[CsvRow]:
     """Yield the rows below the heading of a file separated by commas, semicolons or tabs.
 
     Parameters
@@ -50,21 +47,19 @@ def rows_of(
         The required columns, in any order; other columns are allowed.
     name : str
         The key column, whose cells must be non-empty and unique; empty if there is none.
-    header : sequence of str
-        The names of all columns, for a file without a heading.
 
     Raises
     ------
     InputError
         For a file that is not CSV, lacks a column or repeats a name.
     """
-    lines = _lines(path, content)
-    start, delimiter = _find_heading(lines, columns, header)
+    lines = list(io.StringIO(as_utf8(path, content).decode(), newline=None))
+    start, delimiter = find_heading(lines, columns)
     reader = csv.reader([""] * start + lines[start:], delimiter=delimiter, skipinitialspace=True, strict=True)
     seen: dict[str, int] = {}
     heading: list[str] = []
     try:
-        heading = [column_name(cell) for cell in header or next(filter(None, reader), [])]
+        heading = [column_name(cell) for cell in next(filter(None, reader), [])]
         missing = [column for column in columns if column not in heading]
         if missing:
             raise InputError(path, f"row {start + 1}", missing[0], "no such column in the header")
@@ -85,36 +80,17 @@ def rows_of(
         raise InputError(path, f"row {reader.line_num}", "", f"is not CSV: {error}") from None
 
 
-def heading_of(
-    path: str, content: bytes, columns: Sequence[str], header: Sequence[str] = ()
-) -> tuple[list[str], str]:
-    """Return the names of a file's columns, and its delimiter. Any of `columns` may be missing."""
-    lines = _lines(path, content, _HEADING_WITHIN)
-    start, delimiter = _find_heading(lines, columns, header)
-    try:
-        cells = header or next(filter(None, csv.reader(lines[start:], delimiter=delimiter)), [])
-    except csv.Error as error:
-        raise InputError(path, f"row {start + 1}", "", f"is not CSV: {error}") from None
-    return list(map(column_name, cells)), delimiter
-
-
-def _lines(path: str, content: bytes, limit: int | None = None) -> list[str]:
-    return list(islice(io.StringIO(as_utf8(path, content).decode(), newline=None), limit))
-
-
 def column_name(cell: str) -> str:
     """Return the name of a column as it is compared: in lower case, with underscores for spaces."""
     return cell.strip().strip('"').lower().replace(" ", "_")
 
 
-def _find_heading(lines: Sequence[str], columns: Sequence[str], header: Sequence[str]) -> tuple[int, str]:
+def find_heading(lines: Sequence[str], columns: Sequence[str], delimiters: str = ",;\t") -> tuple[int, str]:
     """Return the line and delimiter that name the most columns; spreadsheets put titles above the heading."""
-    if header:
-        return 0, max(",;\t", key="".join(lines[:_HEADING_WITHIN]).count)
 
     def columns_named(choice: tuple[int, str]) -> int:
         row, delimiter = choice
         return len({*map(column_name, lines[row].split(delimiter))} & {*columns})
 
-    choices = ((row, delimiter) for row in range(min(len(lines), _HEADING_WITHIN)) for delimiter in ",;\t")
+    choices = ((row, delimiter) for row in range(min(len(lines), HEADING_WITHIN)) for delimiter in delimiters)
     return max(choices, key=columns_named, default=(0, ","))

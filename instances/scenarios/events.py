@@ -26,11 +26,11 @@ from ...models.kubernetes.scheduling import PriorityClass
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import as_pod_owner
 from ..parsing.one_object import object_in
-from ..size_limits import MAX_PODS, desired_pods
+from ..size_limits import MAX_NODES, MAX_PODS, desired_pods
 from ..what_if.references import has_kind_prefix
 from .job_fit import EmptyCluster
 from .job_tables import TableContext, read_job_table
-from .streams import read_arrivals
+from .streams import expected_pods, read_arrivals
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -57,30 +57,40 @@ _ACTIONS: Final = (
 
 
 def read_events(
-    sections: Sequence[Section], groups: set[str], snapshot: Snapshot, folder: Path, *, is_open_ended: bool
+    sections: Sequence[Section],
+    autoscaler: Autoscaler | None,
+    snapshot: Snapshot,
+    folder: Path,
+    *,
+    is_open_ended: bool,
+    group_by: Sequence[str],
+    frame: object,
 ) -> tuple[list[TimedEvent], list[str]]:
-    """Return the events of a cluster, and notes on them.
-
-    `groups` are the names of the autoscaler's groups, and the other arguments are as in `TableContext`.
-    """
+    """Return the events of a cluster, and notes on them. The last arguments are as in `TableContext`."""
+    node_groups = autoscaler.groups if autoscaler is not None else ()
+    groups = {group.name for group in node_groups}
     kinds, pod_keys = KindTable(snapshot.custom_resources), {pod.key for pod in snapshot.pods}
     actions = [_action(section, groups, kinds, pod_keys) for section in sections]
     added = [item for action in actions if isinstance(action, Put) for item in action.objects]
     classes = (*SYSTEM_CLASSES, *snapshot.priority_classes, *added)
     nodes = [item for item in (*snapshot.nodes, *added) if isinstance(item, Node)]
-    # Devices may stand in for extended resources.
-    has_known_capacity = None in actions and not (groups or snapshot.resource_slices)
+    nodes += (group.template for group in node_groups for _ in range(min(group.max_size, MAX_NODES)))
     context = TableContext(
         folder,
         {item.name for item in classes if isinstance(item, PriorityClass)},
-        EmptyCluster(nodes) if has_known_capacity else None,
+        EmptyCluster(nodes if None in actions else (), is_fixed=not (groups or snapshot.resource_slices)),
         is_open_ended,
+        group_by,
+        frame,
     )
-    events = []
+    events, n_pods = [], 0.0
     for section, action in zip(sections, actions, strict=True):
         action = action or read_job_table(section.section("jobs"), context)
         events.append(TimedEvent(section.duration("at"), action))
         section.close()
+        if (n_pods := n_pods + expected_pods(action)) > MAX_PODS:
+            message = f"would bring the streams of jobs to {n_pods:,.0f} pods; the limit is {MAX_PODS}"
+            raise section.error("jobs" if section.has("jobs") else "arrivals.rate", message)
     return events, context.notes
 
 

@@ -1,29 +1,62 @@
-"""Find the jobs that are too large for a cluster even when it is empty."""
+"""Find the jobs that are too large for a cluster even when it is empty, and how to split them."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
+from math import gcd
 
-from ...models.inputs.scenario import TimedJob
 from ...models.kubernetes.node import Node
+from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
+from ..size_limits import MAX_PODS
 
 _Allocatable = tuple[tuple[str, int], ...]
 
 
 class EmptyCluster:
-    """Compares requests with the allocatable resources of nodes, and ignores all other rules."""
+    """Compares requests with the allocatable resources of nodes, and ignores all other rules.
 
-    def __init__(self, nodes: Sequence[Node]) -> None:
+    Attributes
+    ----------
+    is_fixed : bool
+        Whether the nodes are all the capacity: there is no autoscaler, and no devices stand in for resources.
+    resources : Counter
+        The total of each resource, in the scheduler's units.
+    """
+
+    def __init__(self, nodes: Sequence[Node], *, is_fixed: bool) -> None:
+        self.is_fixed = is_fixed
         self._nodes = [(node, tuple(in_units(node.status.allocatable).items())) for node in nodes]
         self._domains: dict[str, list[Counter[_Allocatable]]] = {}
-        self._shortages: dict[tuple[int, int, str], str] = {}
+        self.resources: Counter[str] = Counter()
+        self._largest: Counter[str] = Counter()
+        for _, allocatable in self._nodes:
+            self.resources.update(dict(allocatable))
+            self._largest |= Counter(dict(allocatable))
 
-    def shortage(self, job: TimedJob) -> str:
+    def shortage(self, pod: Pod, size: int, topology_key: str) -> str:
         """Return why a job can never run, or an empty string."""
-        key = id(job.pod), job.size, job.topology_key if job.size > 1 else ""
-        if key not in self._shortages:
-            self._shortages[key] = self._shortage(pod_requests(job.pod) | {"pods": 1}, *key[1:])
-        return self._shortages[key]
+        return self._shortage(pod_requests(pod) | {"pods": 1}, size, topology_key if size > 1 else "")
+
+    def fewest_parts(self, pod: Pod, divisible: Collection[str], size: int, topology_key: str) -> int:
+        """Return into how many equal pods to divide each pod of a job so that it fits; 0 if none helps.
+
+        Only the `divisible` resources are divided, and extended ones stay whole.
+        """
+        requests = pod_requests(pod) | {"pods": 1}
+        shared = {name: requests[name] for name in divisible if requests.get(name)}
+        if not shared or any(amount * size > self.resources[name] for name, amount in shared.items()):
+            return 0
+        fewest = max(2, *(-(-amount // self._largest[name]) for name, amount in shared.items()))
+        most = min(MAX_PODS, self.resources["pods"]) // size
+        if whole := gcd(*(amount for name, amount in shared.items() if "/" in name)):
+            candidates = [n for n in range(fewest, min(most, whole) + 1) if whole % n == 0]
+        else:
+            candidates = list(range(fewest, min(most, fewest + 2 * len(self._nodes)) + 1))
+        for n_parts in candidates:
+            part = requests | {name: -(-amount // n_parts) for name, amount in shared.items()}
+            if not self._shortage(part, size * n_parts, topology_key):
+                return n_parts
+        return 0
 
     def _shortage(self, requests: dict[str, int], size: int, topology_key: str) -> str:
         def copies(allocatable: _Allocatable) -> int:

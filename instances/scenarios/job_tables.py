@@ -2,83 +2,108 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from dataclasses import dataclass, field
-from itertools import islice
-from typing import TYPE_CHECKING, Any, Final
+from functools import cache, partial
+from hashlib import sha256
+from itertools import pairwise
+from typing import TYPE_CHECKING, Any
 
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND, JobTable, TimedJob
 from ..size_limits import MAX_PODS
+from ..traces.arrow_tables import frame_table
+from ..traces.cells import Time, text_of
 from ..traces.job_columns import read_columns
-from ..traces.job_rows import MAX_TIME, JobDefaults, JobReader
-from ..traces.openb import OPTIONAL_POD_COLUMNS
+from ..traces.job_pods import JobPods, openb_names
+from ..traces.job_rows import RowProblem, Rows
+from ..traces.job_times import MAX_TIME, UNIX_TIMES_FROM, check_serial_days, read_times
+from ..traces.job_window import read_where, read_window
 from ..traces.tables import open_table
+from .job_summary import summary_of
 from .streams import read_on_eviction, read_template, require_no_controller
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Collection, Mapping, Sequence
     from pathlib import Path
 
+    from ...models.kubernetes.pod import Pod
     from ..parsing.field_reader import Section
-    from ..parsing.rows import CsvRow
     from ..traces.job_columns import JobColumns
-    from ..traces.tables import Table
+    from ..traces.job_pods import JobShape
+    from ..traces.job_times import JobTimes
+    from ..traces.table import Table
     from .job_fit import EmptyCluster
-
-_UNIX_TIMES_FROM: Final = 10**8 * SECOND
-"""If even the first arrival is later than this, three years, the times are dates."""
-
-_SERIAL_DAYS: Final = range(36_526 * SECOND, 54_789 * SECOND)
-"""A spreadsheet's numbers for the years 2000 to 2049, read as seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class TableContext:
     """What a table needs from its scenario, and the `notes` that it adds.
 
-    `cluster` is None if nodes may be added. An open-ended run lasts until all jobs have ended.
+    An open-ended run lasts until all jobs have ended. `frame` is the table of the events that name no file.
     """
 
     folder: Path
     priority_classes: Collection[str]
-    cluster: EmptyCluster | None
+    cluster: EmptyCluster
     is_open_ended: bool
+    group_by: Sequence[str]
+    frame: object
     notes: list[str] = field(default_factory=list)
 
 
+@dataclass(frozen=True, slots=True)
+class _Options:
+    """The fields of the section `jobs` that say how rows become jobs."""
+
+    pod: Mapping[str, Any]
+    topology_key: str
+    decimal: str
+    origin: str
+    max_rows: int | None
+    skips: bool
+    splits: bool
+
+
 def read_job_table(section: Section, context: TableContext) -> JobTable:
-    """Read the section `jobs` and its file."""
-    path, header = context.folder / section.text("file"), section.texts("header")
-    mapped = read_columns(section.section("columns"))
-    defaults = JobDefaults(_template(section), section.text("topologyKey", ""))
-    decimal, origin = (
+    """Read the section `jobs` and its table."""
+    file = section.text("file") if context.frame is None else section.text("file", "")
+    header, mapped = section.texts("header"), read_columns(section.section("columns"))
+    where, window = read_where(section), section.section("window")
+    options = _Options(
+        _template(section),
+        section.text("topologyKey", ""),
         section.choice("decimal", ("", ".", ",")),
         section.choice("origin", ("", "zero", "first")),
+        section.parsed("rows", _row_count, None),
+        section.flag("skipInvalid"),
+        section.flag("split"),
     )
-    max_rows, skips = section.parsed("rows", _row_count, None), section.flag("skipInvalid")
     on_eviction, sample = read_on_eviction(section, "restart"), section.number("sample", 1.0)
+    jitter = section.duration("jitter", 0)
     if not 0 < sample <= 1:
         raise section.error("sample", f"must be above 0 and at most 1, not {sample:g}")
     section.close()
-    table = open_table(path, mapped.likely_names(), header)
-    columns = mapped.with_defaults(table.header)
-    names = _checked_names(table, columns, context.notes)
-    reader = JobReader(columns, defaults, decimal or table.decimal, context.priority_classes)
-    jobs = _read_jobs(table.file, islice(table.rows(names), max_rows), reader, context, skips=skips)
-    jobs.sort(key=lambda job: job.at)
-    arrival = columns.fields["arrival"]
-    if not (origin or arrival.unit or arrival.date_format) and all(job.at in _SERIAL_DAYS for job in jobs):
-        message = "could be seconds or a spreadsheet's dates; give the column the unit s or d"
-        raise InputError(table.file, "", arrival.name, message)
-    is_shifted = origin == "first" or (not origin and not 0 <= jobs[0].at < _UNIX_TIMES_FROM)
-    offset = jobs[0].at if is_shifted else 0
-    if not 0 <= jobs[0].at - offset <= jobs[-1].at - offset < MAX_TIME:
-        message = "spans more than 30 years; check the column's unit, and that all or none are dates"
-        raise InputError(table.file, "", arrival.name, message)
-    return JobTable(
-        tuple(job._replace(at=job.at - offset) for job in jobs), table.digest, on_eviction, sample
-    )
+    if file or context.frame is None:
+        table = open_table(context.folder / file, [*mapped.likely_names(), *where], header)
+    else:
+        table = frame_table(context.frame)
+    columns = mapped.in_table(table, {*context.cluster.resources, *context.group_by})
+    where = {table.column(name): values for name, values in where.items()}
+    names = [*columns.names(), *openb_names(table, columns)]
+    # One row beyond the limit on pods is enough to refuse a table.
+    limit = options.max_rows or (None if options.skips else MAX_PODS + 1)
+    rows = Rows(table, names, where, None if section.has("window") else limit)
+    if not (columns.is_openb or table.job_columns):
+        rows.notes += _unread_columns(table, {*names, *where})
+    jobs = _read_jobs(rows, columns, window, options, context)
+    if sample < 1:
+        rows.notes.append(
+            f"sample: {sample:g} draws {sample * 100:g} % of the jobs, which lowers the load as much; "
+            "for replicates with the trace's load, set jitter instead"
+        )
+    context.notes.extend(f"{table.file}: {note}" for note in (summary_of(jobs, context.cluster), *rows.notes))
+    digest = table.digest or sha256(repr([rows[name] for name in names]).encode()).hexdigest()
+    return JobTable(jobs, digest, on_eviction, sample, jitter=jitter, recorded=jobs if jitter else ())
 
 
 def _row_count(value: Any) -> int:
@@ -100,57 +125,121 @@ def _template(section: Section) -> dict[str, Any]:
     return raw
 
 
-def _checked_names(table: Table, columns: JobColumns, notes: list[str]) -> list[str]:
-    """Return the columns to read, after checking the header."""
-
-    def error(column: str, problem: str) -> InputError:
-        found = ", ".join(filter(None, table.header))[:300] or "nothing"
-        return InputError(table.file, "", column, f"{problem}; the header has {found}")
-
-    names = columns.names()
-    for subject, alternative in (("arrival", "arrival"), ("duration", "end")):
-        if not columns.fields.keys() & {subject, alternative}:
-            raise error(subject, "no such column; name another one in columns")
-    for name in names:
-        if table.header.count(name) != 1:
-            raise error(name, "appears twice" if name in table.header else "no such column")
-    if columns.is_openb:
-        return [*names, *(name for name in OPTIONAL_POD_COLUMNS if name in table.header)]
-    if unread := [name for name in table.header if name and name not in names]:
-        notes.append(f"{table.file}: columns that are not read: {', '.join(unread)[:300]}")
-    return names
+def _unread_columns(table: Table, names: Collection[str]) -> list[str]:
+    unread = ", ".join(name for name in table.header if name and name not in names)
+    return [f"columns that are not read: {' '.join(unread[:300].split())}"] if unread else []
 
 
 def _read_jobs(
-    file: str, rows: Iterable[CsvRow], reader: JobReader, context: TableContext, *, skips: bool
-) -> list[TimedJob]:
-    jobs: list[TimedJob] = []
-    n_pods = 0
-    counts: Counter[str] = Counter()
-    examples: dict[str, str] = {}
-    for row in rows:
-        try:
-            job = reader.job(row)
-            if context.cluster is not None and (shortage := context.cluster.shortage(job)):
-                if skips or context.is_open_ended:
-                    row.fail(
-                        "", f"can never run: {shortage}; add nodes, or set skipInvalid: true or a duration"
-                    )
-                counts["jobs that can never run"] += 1
-                examples.setdefault("jobs that can never run", f"row {row.number}: {shortage}")
-        except InputError as error:
-            if not skips:
-                raise
-            counts["rows skipped"] += 1
-            problem = error.message.partition(";")[0]
-            examples.setdefault("rows skipped", ": ".join(filter(None, (error.object, error.field, problem))))
-            continue
-        jobs.append(job)
-        if (n_pods := n_pods + job.size) > MAX_PODS:
-            row.fail("", f"exceeds the limit of {MAX_PODS} pods; take the first rows with rows: N")
-    if not jobs:
-        raise InputError(
-            file, "", "", "has no valid row" + "".join(f"; {text}" for text in examples.values())
+    rows: Rows, columns: JobColumns, window: Section, options: _Options, context: TableContext
+) -> tuple[TimedJob, ...]:
+    """Return the jobs in the order of their arrivals, from the table's origin."""
+    rows.decide_decimals(columns.numeric_names(), options.decimal)
+    times = read_times(rows, columns, has_origin=bool(options.origin), clips=not options.skips)
+    if not options.origin:
+        check_serial_days(rows, times)
+    selected, begin = _select(rows, times, window, options.max_rows)
+    rows.keep(selected)
+    pods = JobPods(rows, columns, options.pod, context.priority_classes)
+    timings = [(times.arrivals[k] or 0, times.run_times[k]) for k in selected]
+    jobs = _jobs(rows, pods, timings, options, context)
+    _report_problems(rows, has_jobs=bool(jobs), skips=options.skips)
+    for subject, numbers in times.clipped.items():
+        if n_clipped := len(numbers.intersection(rows.numbers)):
+            effect = "arrive at the table's first" if subject == "arrival" else "run until the table's last"
+            name = columns.fields[subject].name
+            rows.notes.append(f"{name}: jobs without a value, which {effect} time: {n_clipped:,}")
+    if rows.is_cut and any(later.at < earlier.at for earlier, later in pairwise(jobs)):
+        rows.notes.append(
+            "the rows are not in time order, so the first ones lack part of the load; use window"
         )
-    context.notes.extend(f"{file}: {what}: {counts[what]}, such as {text}" for what, text in examples.items())
+    jobs.sort(key=lambda job: job.at)
+    if options.origin or begin is None:
+        is_shifted = options.origin == "first" or not (options.origin or 0 <= jobs[0].at < UNIX_TIMES_FROM)
+        begin = jobs[0].at if is_shifted else 0
+    if not 0 <= jobs[0].at - begin <= jobs[-1].at - begin < MAX_TIME:
+        raise rows.error(times.clock.name, "spans more than 30 years; check the column's unit and the origin")
+    return tuple(job._replace(at=job.at - begin) for job in jobs)
+
+
+def _select(rows: Rows, times: JobTimes, section: Section, limit: int | None) -> tuple[list[int], int | None]:
+    """Return the positions of the rows that may arrive in the window, and its beginning if it has one."""
+    arrivals = [time for time in times.arrivals if time is not None]
+    window = read_window(section, times.clock, min(arrivals, default=0))
+    selected = [k for k, time in enumerate(times.arrivals) if time is None or time in window]
+    if arrivals and not any(time in window for time in arrivals):
+        first, last = (
+            text_of(Time(time, is_date=True)) if min(arrivals) >= UNIX_TIMES_FROM else f"{time // SECOND}s"
+            for time in (min(arrivals), max(arrivals))
+        )
+        raise section.error("", f"has no job; the table's jobs arrive from {first} to {last}")
+    rows.is_cut |= limit is not None and len(selected) > limit
+    return selected[:limit], window.begin
+
+
+def _jobs(
+    rows: Rows,
+    pods: JobPods,
+    timings: Sequence[tuple[int, int | None]],
+    options: _Options,
+    context: TableContext,
+) -> list[TimedJob]:
+    """Return the jobs of the valid rows, and reject those that an open-ended run would wait for in vain."""
+    fitted = cache(partial(_fitted, pods, context.cluster, options.splits))
+    jobs: list[TimedJob] = []
+    too_large: list[str] = []
+    n_pods = n_split = 0
+    for position in filter(rows.is_valid, range(len(rows))):
+        shape, topology_key = pods.shape(position), pods.topology_keys[position] or options.topology_key
+        pod, size, shortage = fitted(shape, topology_key)
+        if isinstance(pod, RowProblem):
+            rows.reject(position, *pod)
+        elif shortage and (options.skips or context.is_open_ended):
+            rows.reject(position, "", f"can never run: {shortage}")
+        else:
+            too_large += [f"row {rows.numbers[position]}: {shortage}"] if shortage else []
+            arrival, run_time = timings[position]
+            jobs.append(TimedJob(arrival, pods.names[position], pod, run_time, size, topology_key))
+            n_pods, n_split = n_pods + size, n_split + (size != shape.size)
+            if n_pods > MAX_PODS:
+                message = (
+                    f"exceeds the limit of {MAX_PODS} pods; select fewer jobs with window, where or rows"
+                )
+                raise rows.error("", message, position)
+        if not (options.skips or rows.is_valid(position)):
+            break
+    if n_split:
+        rows.notes.append(f"jobs that are split into more pods: {n_split:,}")
+    if too_large:
+        rows.notes.append(f"jobs that can never run: {len(too_large)}, such as {too_large[0]}")
     return jobs
+
+
+def _fitted(
+    pods: JobPods, cluster: EmptyCluster, splits: bool, shape: JobShape, topology_key: str
+) -> tuple[Pod | RowProblem, int, str]:
+    """Return a job's pod and size, and the reason and remedy if it can never run."""
+    pod = pods.template(shape)
+    if isinstance(pod, RowProblem) or not (shortage := cluster.shortage(pod, shape.size, topology_key)):
+        return pod, shape.size, ""
+    n_parts = cluster.fewest_parts(pod, pods.resources(shape), shape.size, topology_key)
+    if n_parts and splits:
+        requests = tuple(amount and amount / n_parts for amount in shape.requests)
+        return pods.template(shape._replace(requests=requests)), shape.size * n_parts, ""
+    remedy = "set split: true to run it as a gang" if n_parts else "add capacity"
+    return pod, shape.size, f"{shortage}; {remedy}" if cluster.is_fixed else ""
+
+
+def _report_problems(rows: Rows, *, has_jobs: bool, skips: bool) -> None:
+    """Raise for the first invalid row, or note how many were skipped."""
+    example = ""
+    if rows.problems:
+        number = min(rows.problems)
+        column, message = rows.problems[number]
+        if not skips:
+            remedy = "skipInvalid: true leaves out such rows"
+            raise InputError(rows.table.file, f"row {number}", column, f"{message}; {remedy}")
+        example = ": ".join(filter(None, (f"row {number}", column, message)))
+        rows.notes.append(f"rows skipped: {len(rows.problems)}, such as {example}")
+    if not has_jobs:
+        raise rows.error("", "; ".join(("has no valid row", *([example] if example else rows.notes[:1]))))

@@ -22,7 +22,7 @@ from .autoscaler import read_autoscaler
 from .cluster import read_cluster
 from .events import check_event_targets, read_events
 from .gangs import with_gangs
-from .streams import until_jobs_end, with_load
+from .streams import until_jobs_end, with_load, with_seed
 from .trace import Trace, load_sktrace
 
 if TYPE_CHECKING:
@@ -43,6 +43,7 @@ def load_scenario(
     locate: Callable[[str], str] = str,
     feature_gates: FeatureGates | None = None,
     cluster: ClusterLoader | None = None,
+    frame: object = None,
 ) -> Scenario:
     """Read a scenario.
 
@@ -56,6 +57,8 @@ def load_scenario(
         Gates to disable in addition to those that the scenario disables.
     cluster : callable, optional
         Replaces the scenario's own cluster, which is then not read, and its start time.
+    frame : data frame, optional
+        The table of the `jobs` events that name no file. If there is no `jobs` event, one is added at 0s.
 
     Raises
     ------
@@ -63,9 +66,16 @@ def load_scenario(
         If the input is not a valid scenario.
     """
     file, document = load_document(path, "a scenario", "one scenario")
-    return _Loader(file, Path(file).parent, locate, feature_gates or FeatureGates(), cluster).scenario(
-        document
-    )
+    loader = _Loader(file, Path(file).parent, locate, feature_gates or FeatureGates(), cluster)
+    return loader.scenario(document if frame is None else _with_frame_event(file, document), frame)
+
+
+def _with_frame_event(file: str, document: Any) -> Any:
+    top = Section(file, "", document)
+    tables = [event.section("jobs") for event in top.sections("events") if event.has("jobs")]
+    if tables and all(table.has("file") for table in tables):
+        raise tables[0].error("file", "a data frame was passed too; remove this field to replay that")
+    return document if tables else {**document, "events": [*top.list_of("events"), {"at": 0, "jobs": {}}]}
 
 
 class _Loader:
@@ -85,7 +95,7 @@ class _Loader:
         self._gates = feature_gates
         self._replacement_cluster = cluster
 
-    def scenario(self, raw: Any) -> Scenario:
+    def scenario(self, raw: Any, frame: object) -> Scenario:
         """Read the whole document."""
         top = Section(self._file, "", raw)
         kind = top.text("kind", "Scenario")
@@ -119,9 +129,15 @@ class _Loader:
         optimal = scheduler.section("optimal")
         delays = _delays(scheduler, optimal, top.section("pace"))
         autoscaler = read_autoscaler(top.section("autoscaler")) if top.has("autoscaler") else None
-        groups = {group.name for group in autoscaler.groups} if autoscaler is not None else set()
+        group_by = tuple(top.texts("groupBy"))
         events, notes = read_events(
-            event_sections, groups, snapshot, self._folder, is_open_ended=is_open_ended
+            event_sections,
+            autoscaler,
+            snapshot,
+            self._folder,
+            is_open_ended=is_open_ended,
+            group_by=group_by,
+            frame=frame,
         )
         snapshot = replace(snapshot, notes=(*snapshot.notes, *notes))
         check_event_targets(event_sections, events, snapshot, autoscaler)
@@ -151,13 +167,13 @@ class _Loader:
             facts=top.mapping("facts"),
             warm_up=top.duration("warmUp", 0),
             notes=tuple(notes),
-            group_by=tuple(top.texts("groupBy")),
+            group_by=group_by,
             preempt_equal_priority=scheduler.flag("preemptEqualPriority"),
         )
         scenario = _with_length(top, until_jobs_end(scenario) if is_open_ended else scenario)
         for section in (top, scheduler, optimal):
             section.close()
-        return with_gangs(scenario)
+        return with_gangs(with_seed(scenario, scenario.seed))
 
     def _trace(self, section: Section) -> Trace | None:
         path = section.text("trace", "")

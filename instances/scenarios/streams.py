@@ -1,9 +1,10 @@
-"""Read a scenario's random arrivals, and scale all its streams of jobs by a load."""
+"""Read a scenario's random arrivals, and vary all its streams of jobs by load and seed."""
 
 from __future__ import annotations
 
 import math
 from dataclasses import replace
+from random import Random
 from typing import TYPE_CHECKING, Any, Final, cast, get_args
 
 from ...models.errors import KubestowError
@@ -44,7 +45,7 @@ def read_arrivals(section: Section) -> Arrivals:
         raise section.error("rate", "must be more than 0 (pods a second)")
     if not arrivals.kinds:
         raise section.error("pods", "required")
-    if not (expected := _expected_pods(arrivals)) <= MAX_PODS:
+    if not (expected := expected_pods(arrivals)) <= MAX_PODS:
         raise section.error("rate", f"would create {expected:.4g} pods; the limit is {MAX_PODS}")
     return arrivals
 
@@ -94,10 +95,15 @@ def read_on_eviction(section: Section, default: OnEviction) -> OnEviction:
     return cast("OnEviction", section.choice("onEviction", choices))
 
 
-def _expected_pods(arrivals: Arrivals) -> float:
-    kinds = arrivals.kinds
+def expected_pods(action: Action) -> float:
+    """Return the mean number of pods that a stream of jobs creates; 0 for other events."""
+    if isinstance(action, JobTable):
+        return sum(job.size for job in action.jobs) * action.sample
+    if not isinstance(action, Arrivals):
+        return 0
+    kinds = action.kinds
     mean_size = sum(kind.weight * kind.size for kind in kinds) / sum(kind.weight for kind in kinds)
-    return arrivals.rate * (arrivals.duration / SECOND) * mean_size
+    return action.rate * (action.duration / SECOND) * mean_size
 
 
 def with_load(scenario: Scenario, load: object) -> Scenario:
@@ -107,15 +113,46 @@ def with_load(scenario: Scenario, load: object) -> Scenario:
     if not any(isinstance(event.action, Arrivals | JobTable) for event in scenario.events):
         raise KubestowError(f"load scales arrivals, and {scenario.name} has none; remove it")
     events = tuple(replace(event, action=_scaled(event.action, load)) for event in scenario.events)
+    if (expected := sum(expected_pods(event.action) for event in events)) > MAX_PODS:
+        raise KubestowError(f"load {load} would create {expected:.4g} pods; the limit is {MAX_PODS}")
     scenario = replace(scenario, events=events)
     return until_jobs_end(scenario) if scenario.is_open_ended else scenario
+
+
+def with_seed(scenario: Scenario, seed: int) -> Scenario:
+    """Return a scenario with a seed, and with that seed's replicate of each table that has `jitter`."""
+    events = tuple(
+        replace(event, action=_jittered(event.action, f"{seed}/{event.at}"))
+        if isinstance(event.action, JobTable) and event.action.jitter
+        else event
+        for event in scenario.events
+    )
+    scenario = replace(scenario, seed=seed, events=events)
+    return until_jobs_end(scenario) if scenario.is_open_ended else scenario
+
+
+def _jittered(table: JobTable, identity: str) -> JobTable:
+    """Delay each job at random, which keeps the jobs and their load.
+
+    Source: Tsafrir, Ouaknine and Feitelson, "Reducing performance evaluation sensitivity and variability by
+    input shaking", MASCOTS 2007.
+    """
+    generator = Random(f"jitter/{identity}/{len(table.recorded)}/{table.speed}")
+    jobs = (job._replace(at=job.at + round(generator.random() * table.jitter)) for job in table.recorded)
+    return replace(table, jobs=tuple(sorted(jobs, key=lambda job: job.at)))
+
+
+def repeats_a_trace(scenario: Scenario) -> bool:
+    """Whether a scenario replays a table, and all its seeds have the same jobs."""
+    streams = [event.action for event in scenario.events if isinstance(event.action, Arrivals | JobTable)]
+    return bool(streams) and all(
+        isinstance(each, JobTable) and each.sample == 1 and not each.jitter for each in streams
+    )
 
 
 def _scaled(action: Action, load: float) -> Action:
     if isinstance(action, Arrivals):
         action = replace(action, rate=action.rate * load)
-        if (expected := _expected_pods(action)) > MAX_PODS:
-            raise KubestowError(f"load {load} would create {expected:.4g} pods; the limit is {MAX_PODS}")
     elif isinstance(action, JobTable):
         action = replace(action, speed=action.speed * load)
         if not action.jobs[-1].at < action.speed * _MAX_SECONDS * SECOND:

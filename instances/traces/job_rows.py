@@ -1,171 +1,157 @@
-"""Convert a row of a job table into a job (docs/reference/scenario-format.md)."""
+"""The selected rows of a job table, stored by column, and what is wrong with them."""
 
 from __future__ import annotations
 
-import re
-from copy import deepcopy
-from dataclasses import dataclass
-from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Final, TypeVar
-from unicodedata import normalize
-from zlib import crc32
+from collections import Counter
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from ...models.errors import InputError
-from ...models.inputs.scenario import SECOND, TimedJob
-from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.quantity import format_quantity
-from ..parsing.one_object import one_object
-from ..size_limits import MAX_PODS
 from . import cells
-from .openb import OPTIONAL_POD_COLUMNS, summed_pod_spec
+from .table import UnreadRow
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Hashable, Mapping
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
-    from ..parsing.rows import CsvRow
-    from .job_columns import Column, JobColumns
+    from .cells import Cell
+    from .table import Table
 
 T = TypeVar("T")
-
-MAX_TIME: Final = 10**9 * SECOND
-_MISSING: Final = frozenset(("", "na", "n/a", "nan", "nat", "null", "none", "#n/a", "-", "\\n"))
-_TOTALS: Final = ("total", "totals", "grand total")
-_MAX_LABEL: Final = 63
-_MAX_NAME: Final = 200
+Value = str | int | float | bool
+"""A value that a scenario compares with cells."""
 
 
-@dataclass(frozen=True, slots=True)
-class JobDefaults:
-    """What applies to all rows: the manifest of their pods, and the topology key of their gangs."""
+class RowProblem(NamedTuple):
+    """Why a row is invalid; `column` is empty if no single cell is at fault."""
 
-    pod: Mapping[str, Any]
-    topology_key: str
+    column: str
+    message: str
 
 
-class JobReader:
-    """Reads rows. Jobs with the same requests, priority and labels share one pod template."""
+def matches(cell: Cell, value: Value) -> bool:
+    """Whether a cell has a value. pandas writes 1 as 1.0, and a day as its midnight."""
+    text = cells.text_of(cell)
+    if isinstance(value, bool):
+        return text.lower() == str(value).lower()
+    if isinstance(value, str):
+        return text in (value, f"{value}.0", f"{value} 00:00:00")
+    number = cells.number(text, "." if "." in text else ",")
+    return number is not None and (number == value or (isinstance(value, float) and float(number) == value))
+
+
+class Rows:
+    """Reads the rows in which each column of `where` has one of its values, up to a limit.
+
+    Attributes
+    ----------
+    numbers : list of int
+        The number of each row in the file.
+    problems : dict
+        The first problem of each invalid row, by its number.
+    notes : list of str
+    is_cut : bool
+        Whether the limit has left out rows.
+    """
 
     def __init__(
-        self, columns: JobColumns, defaults: JobDefaults, decimal: str, priority_classes: Collection[str]
+        self, table: Table, names: Iterable[str], where: Mapping[str, Sequence[Value]], limit: int | None
     ) -> None:
-        self._columns = columns
-        self._defaults = defaults
-        self._decimal = decimal
-        self._priority_classes = priority_classes
-        self._templates: dict[Hashable, Pod] = {}
-        timing = {columns.fields[key].name for key in columns.fields.keys() - {"priority", "count"}}
-        shared = {column.name for column in (*columns.requests.values(), *columns.labels.values())}
-        self._template_columns = [name for name in columns.names() if name in shared or name not in timing]
-        self._template_columns += OPTIONAL_POD_COLUMNS if columns.is_openb else ()
+        self.table = table
+        self.numbers: list[int] = []
+        self.problems: dict[int, RowProblem] = {}
+        self.notes: list[str] = []
+        self.is_cut = False
+        self._columns: dict[str, list[Cell]] = {name: [] for name in (*where, *names)}
+        self._decimals: dict[str, str] = {}
+        self._read(where, limit)
 
-    def job(self, row: CsvRow) -> TimedJob:
-        """Return the job of a row, with the arrival time as it is written."""
-        fields = self._columns.fields
-        if self._text(row, fields.get("name")).lower() in _TOTALS:
-            row.fail(fields["name"].name, "is a spreadsheet's total; delete the row, or rename the job")
-        arrival = self._instant(row, fields["arrival"])
-        size = 1
-        if self._text(row, fields.get("count")):
-            size = self._read(row, fields["count"], cells.integer, self._decimal, 1, MAX_PODS)
-        key = tuple(map(row.text, self._template_columns))
-        if key not in self._templates:
-            self._templates[key] = self._template(row, size)
-        name = re.sub(r"[^a-z0-9]+", "-", self._text(row, fields.get("name")).lower())[:_MAX_NAME].strip("-")
-        topology_key = self._text(row, fields.get("topologyKey")) or self._defaults.topology_key
-        return TimedJob(arrival, name, self._templates[key], self._run_time(row, arrival), size, topology_key)
+    def _read(self, where: Mapping[str, Sequence[Value]], limit: int | None) -> None:
+        left_out: Counter[str] = Counter()
+        verdicts: list[dict[Cell, bool]] = [{} for _ in where]
+        for number, row in self.table.rows([self.table.header.index(name) for name in self._columns]):
+            if self.numbers and len(self.numbers) == limit:
+                self.is_cut = True
+                break
+            if isinstance(row, UnreadRow):
+                if row.is_invalid:
+                    self.problems[number] = RowProblem("", row.reason)
+                else:
+                    left_out[row.reason] += 1
+                continue
+            is_selected = True
+            for cell, values, verdict in zip(row, where.values(), verdicts, strict=False):
+                if cell not in verdict:
+                    verdict[cell] = any(matches(cell, value) for value in values)
+                is_selected &= verdict[cell]
+            if is_selected:
+                self.numbers.append(number)
+                for column, cell in zip(self._columns.values(), row, strict=True):
+                    column.append(cell)
+        self.notes += (f"{reason}, which are left out: {n:,}" for reason, n in left_out.items())
+        for (name, values), verdict in zip(where.items(), verdicts, strict=True):
+            self._check_values(name, values, verdict)
 
-    def _text(self, row: CsvRow, column: Column | None) -> str:
-        """Return a cell; empty if the column or the value is missing."""
-        text = row.text(column.name).removeprefix("'") if column else ""
-        return "" if text.lower() in _MISSING else text
+    def _check_values(self, name: str, values: Sequence[Value], verdict: Mapping[Cell, bool]) -> None:
+        """Report a value that no row has, which may be misspelt."""
+        selected = [cell for cell, is_selected in verdict.items() if is_selected]
+        for value in values:
+            if verdict and not any(matches(cell, value) for cell in selected):
+                if not selected:
+                    examples = ", ".join(map(cells.quoted, list(verdict)[:8]))
+                    raise self.error(name, f"no row has the value {value!r}; its values include {examples}")
+                self.notes.append(f"{name}: no row that was read has the value {value!r}")
 
-    def _read(self, row: CsvRow, column: Column, parse: Callable[..., T], *options: Any, **named: Any) -> T:
-        if not (text := self._text(row, column)):
-            problem = f"{cell!r} is a missing value" if (cell := row.text(column.name)) else "required"
-            row.fail(column.name, f"{problem}; skipInvalid: true leaves out such rows")
-        try:
-            return parse(text, *options, **named)
-        except ValueError as error:
-            row.fail(column.name, str(error))
+    def __len__(self) -> int:
+        """Return the number of rows."""
+        return len(self.numbers)
 
-    def _instant(self, row: CsvRow, column: Column) -> int:
-        return self._read(
-            row, column, cells.instant, column.unit or SECOND, self._decimal, column.date_format
-        )
+    def __getitem__(self, name: str) -> list[Cell]:
+        """Return the cells of a column."""
+        return self._columns[name]
 
-    def _run_time(self, row: CsvRow, arrival: int) -> int:
-        fields = self._columns.fields
-        if column := fields.get("duration"):
-            run_time = self._read(row, column, cells.duration, column.unit or SECOND, self._decimal)
-        else:
-            column, start = fields["end"], fields.get("start")
-            # openb has the lifetime of pods that were never scheduled, which serves as their run time.
-            has_start = start is not None and (self._text(row, start) or not self._columns.is_openb)
-            run_time = self._instant(row, column) - (
-                self._instant(row, start) if start and has_start else arrival
-            )
-            if run_time < 0:
-                row.fail(column.name, "must not be before the job's start")
-        if run_time >= MAX_TIME:
-            row.fail(column.name, "gives a run time of over 30 years; check the column's unit")
-        return run_time
+    def keep(self, positions: Sequence[int]) -> None:
+        """Drop all other rows, with their problems."""
+        for k in set(range(len(self))).difference(positions):
+            self.problems.pop(self.numbers[k], None)
+        self.numbers = [self.numbers[k] for k in positions]
+        self._columns = {name: [column[k] for k in positions] for name, column in self._columns.items()}
 
-    def _template(self, row: CsvRow, size: int) -> Pod:
-        raw = deepcopy(dict(self._defaults.pod))
-        spec, metadata = raw["spec"], raw["metadata"]
-        resources = spec["containers"][0].setdefault("resources", {})
-        requests = {}
-        if self._columns.is_openb:
-            openb = summed_pod_spec(row)
-            requests = openb["containers"][0]["resources"]["requests"]
-            spec |= {"affinity": openb["affinity"]} if "affinity" in openb else {}
-        for name, column in self._columns.requests.items():
-            if self._text(row, column) and (amount := self._request(row, name, column, size)):
-                requests[name] = format_quantity(amount)
-        resources["requests"] = (resources.get("requests") or {}) | requests
-        # The API server requires the limit of an extended resource to equal its request.
-        limits = {name: text for name, text in requests.items() if "/" in name or "hugepages-" in name}
-        resources["limits"] = (resources.get("limits") or {}) | limits
-        if priority := self._priority(row):
-            spec |= {"priority": None, "priorityClassName": None} | priority
-        labels = {key: _label_value(self._text(row, column)) for key, column in self._columns.labels.items()}
-        metadata["labels"] = (metadata.get("labels") or {}) | {k: v for k, v in labels.items() if v}
-        try:
-            pod = one_object(Pod, raw, "")
-        except InputError as error:
-            row.fail("", f"gives an invalid pod: {error.field}: {error.message}")
-        assert isinstance(pod, Pod)
-        return pod
+    def decide_decimals(self, names: Collection[str], decimal: str) -> None:
+        """Give each numeric column the scenario's decimal mark, or else one that it or the others prove."""
+        marks = {name: {decimal} if decimal else cells.decimal_marks(set(self[name])) for name in names}
+        of_table = {mark for each in marks.values() for mark in each}
+        for name in names:
+            proven = marks[name] or of_table
+            self._decimals[name] = "?" if len(proven) > 1 else min(proven, default=self.table.decimal)
 
-    def _request(self, row: CsvRow, name: str, column: Column, size: int) -> Fraction:
-        is_bytes = name in ("memory", "ephemeral-storage")
-        amount = self._read(row, column, cells.quantity, column.unit, self._decimal, is_bytes=is_bytes)
-        amount /= size if column.per_job else 1
-        if "/" in name and amount.denominator != 1:
-            remedy = "count thousandths with unit: 1000, here and on the nodes"
-            row.fail(column.name, f"gives a pod {float(amount):g} of {name}, which must be whole; {remedy}")
-        step = 1000 if name == "cpu" else 1
-        return Fraction(-(-amount * step // 1), step)  # rounded up, as the scheduler does
+    def decimal(self, name: str) -> str:
+        """Return the decimal mark of a numeric column, as `cells.number` takes it."""
+        return self._decimals[name]
 
-    def _priority(self, row: CsvRow) -> dict[str, Any]:
-        column = self._columns.fields.get("priority")
-        if column is None or not (text := self._text(row, column)):
-            return {}
-        if column.values and text not in column.values:
-            row.fail(column.name, f"must be one of {', '.join(column.values)}, not {text[:40]!r}")
-        text = str(column.values.get(text, text))
-        if text in self._priority_classes:
-            return {"priorityClassName": text}
-        try:
-            return {"priority": cells.integer(text, self._decimal, -(2**31), 2**31 - 1)}
-        except ValueError:
-            row.fail(column.name, f"{text[:40]!r} is no integer or PriorityClass; map it with values")
+    def convert(self, name: str, parse: Callable[[Cell], T]) -> list[T | None]:
+        """Parse each distinct cell of a column once. A ValueError makes its rows invalid, and gives None."""
+        values: dict[Cell, T | None] = {}
+        errors: dict[Cell, str] = {}
+        for position, cell in enumerate(self[name]):
+            if cell not in values:
+                try:
+                    values[cell] = parse(cell)
+                except cells.ColumnError as error:
+                    raise self.error(name, str(error), position) from None
+                except ValueError as error:
+                    values[cell], errors[cell] = None, str(error)
+            if errors and cell in errors:
+                self.reject(position, name, errors[cell])
+        return [values[cell] for cell in self[name]]
 
+    def reject(self, position: int, column: str, message: str) -> None:
+        """Mark a row as invalid."""
+        self.problems.setdefault(self.numbers[position], RowProblem(column, message))
 
-def _label_value(text: str) -> str:
-    """Return a valid label value. One that loses letters gets a hash, so that it stays distinct."""
-    text = normalize("NFKC", text)
-    value = re.sub(r"[^A-Za-z0-9_.-]+", "_", text).strip("_.-")
-    if text.isascii() and len(value) <= _MAX_LABEL:
-        return value
-    return f"{value[: _MAX_LABEL - 9]}-{crc32(text.encode()):08x}".lstrip("-")
+    def is_valid(self, position: int) -> bool:
+        """Whether a row has no problem so far."""
+        return self.numbers[position] not in self.problems
+
+    def error(self, column: str, message: str, position: int | None = None) -> InputError:
+        """Return an error of a whole column, optionally with a row that shows it."""
+        row = "" if position is None else f"row {self.numbers[position]}"
+        return InputError(self.table.file, row, column, message)

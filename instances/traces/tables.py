@@ -1,97 +1,108 @@
-"""Open a CSV or Parquet file as a header and rows of text."""
+"""Open a job table: recognise its format, and read delimited text."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from datetime import timedelta
+import csv
+import io
+from functools import partial
 from hashlib import sha256
-from typing import TYPE_CHECKING, Any, Final
+from itertools import chain, dropwhile, islice
+from typing import TYPE_CHECKING, Final
 
 from ...models.errors import InputError
 from ..parsing.documents import as_utf8
 from ..parsing.files import read_file
-from ..parsing.rows import CsvRow, column_name, heading_of, rows_of
+from ..parsing.rows import HEADING_WITHIN, column_name, find_heading
+from . import sacct, swf
+from .arrow_tables import PARQUET_MARK, parquet_file, parquet_folder, parquet_parts
+from .table import Table, UnreadRow
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence
     from pathlib import Path
 
-_PARQUET_MARK: Final = b"PAR1"
-_BATCH_ROWS: Final = 8192
-
-
-@dataclass(frozen=True, slots=True)
-class Table:
-    """An opened table.
-
-    Attributes
-    ----------
-    file, digest : str
-    header : list of str
-    decimal : str
-        What the format implies about the decimal mark (`cells.number`).
-    rows : callable
-        Yields the rows, given the columns that are needed.
-    """
-
-    file: str
-    digest: str
-    header: list[str]
-    decimal: str
-    rows: Callable[[Sequence[str]], Iterator[CsvRow]]
+_DELIMITERS: Final = ",;\t|"
+_OTHER_FORMATS: Final = "read it in Python, and pass a data frame to ks.load_scenario"
 
 
 def open_table(path: Path, likely_columns: Sequence[str], header: Sequence[str] = ()) -> Table:
     """Open a table. `likely_columns` identify a CSV file's header, and `header` supplies a missing one."""
     if path.suffix.lower() in (".xlsx", ".xls", ".ods"):
         raise InputError(str(path), "", "", "is a spreadsheet; save it as CSV")
+    if path.is_dir():
+        if parts := parquet_parts(path):
+            return parquet_folder(path, parts)
+        raise InputError(str(path), "", "", "is a folder without Parquet files; name one table")
     file, content = read_file(path, "one table")
     digest = sha256(content).hexdigest()
-    if content.startswith(_PARQUET_MARK):
-        return _parquet_table(file, digest, content)
+    if content.startswith(PARQUET_MARK):
+        return parquet_file(file, digest, content)
     try:
         content = as_utf8(file, content)
     except InputError:  # Excel's default on Windows
         content = content.decode("cp1252", "replace").encode()
-    names, delimiter = heading_of(file, content, likely_columns, header)
+
+    def lines() -> Iterator[tuple[int, str]]:
+        return enumerate(io.TextIOWrapper(io.BytesIO(content), "utf-8", newline=None), start=1)
+
+    if swf.is_swf(lines()):
+        return swf.open_swf(file, digest, lines, header)
+    start, delimiter = _first_line(lines, [column_name(name) for name in likely_columns], header)
+    number, first = next(islice(lines(), start, None), (0, ""))
+    if first.lstrip().startswith(("{", "[")) and not header and path.suffix.lower() != ".csv":
+        raise InputError(file, "", "", f"is JSON, not a table; {_OTHER_FORMATS}")
+    if not header and (fields := sacct.fields_of(first)):
+        return sacct.open_sacct(file, digest, fields, lambda: islice(lines(), number, None))
+    records = partial(_records, file, lines, start, delimiter)
+    names = [name.strip() for name in header or next(records(), (0, []))[1]]
+    if names:
+        names[0] = names[0].lstrip("# ") or names[0]  # NumPy writes the header as a comment
     # Spreadsheets use semicolons in the countries where a comma is the decimal mark.
-    decimal = "?" if delimiter == ";" else ""
-    return Table(file, digest, names, decimal, lambda columns: rows_of(file, content, columns, "", header))
+    return Table(file, digest, names, partial(_rows, records, names), "?" if delimiter == ";" else "")
 
 
-def _parquet_table(file: str, digest: str, content: bytes) -> Table:
+def _first_line(
+    lines: Callable[[], Iterator[tuple[int, str]]], likely_columns: Sequence[str], header: Sequence[str]
+) -> tuple[int, str]:
+    """Return the position of the header, or of the first row if the file has none, and the delimiter."""
+    first = list(islice(dropwhile(lambda line: line[1].startswith("#"), lines()), HEADING_WITHIN))
+    start, texts = first[0][0] - 1 if first else 0, [text for _, text in first]
+    if header:
+        return start, max(_DELIMITERS, key="".join(texts).count)
+    comment = next(islice(lines(), start - 1, None))[1].lstrip("# ") if start else ""
+    # The last comment is the header only if it names more columns than any other line.
+    candidates = [*texts[: HEADING_WITHIN - 1], comment]
+    position, delimiter = find_heading(candidates, likely_columns, _DELIMITERS)
+    if not {*map(column_name, candidates[position].split(delimiter))} & {*likely_columns}:
+        delimiter = max(_DELIMITERS, key=candidates[position].count)
+    return start - 1 if start and position == len(candidates) - 1 else start + position, delimiter
+
+
+def _records(
+    file: str, lines: Callable[[], Iterator[tuple[int, str]]], start: int, delimiter: str
+) -> Iterator[tuple[int, list[str]]]:
+    texts = chain([""] * start, (text for _, text in islice(lines(), start, None)))
+    reader = csv.reader(texts, delimiter=delimiter, skipinitialspace=True, strict=True)
     try:
-        import pyarrow as arrow
-        from pyarrow import parquet
-    except ImportError:
-        raise InputError(file, "", "", "Parquet needs pyarrow: pip install 'kubestow[study]'") from None
-
-    def invalid(error: Exception) -> InputError:
-        return InputError(file, "", "", f"is not valid Parquet: {' '.join(str(error).split())}")
-
-    try:
-        # A thread of Arrow that releases a Python buffer while the interpreter exits aborts the process.
-        reader = parquet.ParquetFile(arrow.BufferReader(content), pre_buffer=False)
-    except (arrow.ArrowException, OSError) as error:
-        raise invalid(error) from None
-    stored_names = {column_name(name): name for name in reader.schema_arrow.names}
-
-    def rows(columns: Sequence[str]) -> Iterator[CsvRow]:
-        selected = list(dict.fromkeys(stored_names[name] for name in columns))
-        try:
-            batches = reader.iter_batches(_BATCH_ROWS, columns=selected, use_threads=False)
-            records = (record for batch in batches for record in batch.to_pylist())
-            for number, record in enumerate(records, start=1):
-                yield CsvRow(file, number, {column_name(name): _text(cell) for name, cell in record.items()})
-        except (arrow.ArrowException, OSError, ValueError) as error:
-            raise invalid(error) from None
-
-    return Table(file, digest, list(stored_names), ".", rows)
+        for cells in reader:
+            if "".join(cells).strip() not in ("", "```"):  # or the end of a Markdown code block
+                yield reader.line_num, cells
+    except csv.Error as error:
+        raise InputError(file, f"row {reader.line_num}", "", f"is not CSV: {error}") from None
 
 
-def _text(cell: Any) -> str:
-    if cell is None or cell != cell:  # pandas stores a missing number as NaN
-        return ""
-    if isinstance(cell, timedelta):
-        return f"{cell.total_seconds():f}s"
-    return str(int(cell) if isinstance(cell, float) and cell.is_integer() else cell)
+def _rows(
+    records: Callable[[], Iterator[tuple[int, list[str]]]], header: Sequence[str], positions: Sequence[int]
+) -> Iterator[tuple[int, list[str] | UnreadRow]]:
+    """Yield the rows, without the header, which joined files repeat."""
+    names = [_plain(name) for name in header]
+    for number, cells in records():
+        if len(cells) != len(header):
+            yield number, UnreadRow(f"has {len(cells)} cells but the header has {len(header)}")
+        elif _plain(cells[-1]) != names[-1] or list(map(_plain, cells)) != names:
+            # An apostrophe makes a spreadsheet keep a cell as text.
+            yield number, [cells[k].strip().removeprefix("'") for k in positions]
+
+
+def _plain(cell: str) -> str:
+    return column_name(cell.lstrip("\ufeff# "))

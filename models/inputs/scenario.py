@@ -157,6 +157,10 @@ class JobTable:
         The probability with which each job takes part in a run.
     speed : float
         The divisor of the arrival times.
+    jitter : int
+        The longest random delay of an arrival. `jobs` has the delays of the scenario's seed.
+    recorded : tuple of TimedJob
+        With `jitter`, the jobs without delays.
     """
 
     jobs: tuple[TimedJob, ...] = field(repr=False)
@@ -164,6 +168,8 @@ class JobTable:
     on_eviction: OnEviction = "restart"
     sample: float = 1.0
     speed: float = 1.0
+    jitter: int = field(default=0, repr=False)  # `repr` is part of the ids of stored runs
+    recorded: tuple[TimedJob, ...] = field(default=(), repr=False)
 
     def arrival_time(self, job: TimedJob) -> int:
         """Return when a job arrives, after the start of the table."""
@@ -311,7 +317,7 @@ class Scenario:
     is_open_ended : bool
         Whether `duration` and `overtime` follow from the job tables.
     notes : tuple of str
-        The rows and columns of job tables that were left out; the snapshot's notes include them.
+        What was read from job tables, and what was left out; the snapshot's notes include them.
     preempt_equal_priority : bool
         Whether a user's scheduler may evict a pod for another of the same priority.
     """

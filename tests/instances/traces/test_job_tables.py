@@ -46,8 +46,8 @@ def read(folder, text, **options):
         'Name, Arrival, Duration, CPU, Memory\nB,"1,500.50",0:01:30,2.0,512 MiB\nA,0,1h30m,500m,1 GiB\n',
         "name;arrival;duration;cpu;memory\na;0;5 400;0,50;1Gi\nb;1.500,5;9,0E+01;2;512Mi\n",
         "name,arrival,duration,cpu,memory\na,1772352000,0-01:30:00,.5,1Gi\nb,1772353500.5,90s,2,512Mi\n",
-        "name,arrival,end,cpu,memory\na,2026-03-01 8:00,2026-03-01T10:30:00+01:00,.5,1Gi\n"
-        "b,2026/03/01 08:25:00.5,2026-03-01T08:26:30.5Z,2,512Mi\n",
+        "name,arrival,end,cpu,memory\na,2026-03-01 8:00 UTC,2026-03-01T10:30:00+01:00,.5,1Gi\n"
+        "b,2026/03/01 08:25:00.5Z,2026-03-01T08:26:30.5Z,2,512Mi\n",
     ],
     ids=range(10),
 )
@@ -103,14 +103,17 @@ def test_gangs_priorities_and_labels(tmp_path):
         ("cpu", "soon,1,1", "row 3: arrival: must be a time such as"),
         ("cpu", "01/02/2026,1,1", "row 3: arrival: .* give the column a format"),
         ("cpu", "0,,1", "row 3: duration: required"),
-        ("cpu", "0,#N/A,1", "row 3: duration: '#N/A' is a missing value"),
+        ("cpu", "0,#N/A,1", "row 3: duration: must be a time .* not '#N/A'"),
         ("cpu", "0,-1,1", "row 3: duration: must not be negative"),
         ("cpu", "0,1e99,1", "row 3: duration: .* over 30 years"),
         ("cpu", '0,"1,500",1', "row 3: duration: '1,500' is ambiguous"),
         ("cpu", "0,1,lots", "row 3: cpu: 'lots' is not a quantity"),
         ("cpu", "0,1", "row 3: has 2 cells"),
         ("cpu", "0,1,5", "row 3: can never run: no node has enough cpu"),
-        ("cpu", "2026-03-01,1,1", "arrival: spans more than 30 years"),
+        ("cpu", "2026-03-01,1,1", "row 3: arrival: '2026-03-01' is a date, unlike most"),
+        ("cpu", "1772352000,1,1", "arrival: spans more than 30 years"),
+        ("cpu", "0,1,#N/A", "row 3: cpu: '#N/A' is not a quantity"),
+        ("memory", "0,1,512m", "row 3: memory: 512m would be thousandths"),
         ("memory", "0,1,16", "row 3: memory: 16 would be bytes"),
         ("gpu", "0,1,0.5", "row 3: gpu: .* must be whole"),
         ("count", "0,1,1.5", "row 3: count: must be an integer"),
@@ -161,6 +164,7 @@ def test_what_is_left_out_gets_a_note(tmp_path):
     scenario = load(tmp_path, text, skipInvalid=True, rows=4)
     assert len(scenario.events[0].action.jobs) == 2
     assert [note.partition("jobs.csv: ")[2] for note in scenario.notes] == [
+        "read 2 jobs, arriving at once, mean run time 1 s; requests: cpu 25 %",
         "columns that are not read: prio",
         "rows skipped: 2, such as row 3: duration: 'NaN' is a missing value",
     ]
