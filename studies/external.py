@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import hashlib
 import os
 import shlex
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -21,10 +20,12 @@ from ..models.extensions import ACTIVE
 from ..models.output_file import write_file
 from ..models.snapshot import Snapshot
 from ..solver.api import solve_greedy
-from ..solver.engines.shipping import pack
+from ..solver.engines.shipping import pack, unpack
+from ..solver.engines.source_files import SOURCES, Sources, on_this_machine
+from .code_files import command_files, module_files, object_files
+from .command_code import command_on_this_machine, program_digest, require_program
 from .control_plane.binary import Binary
 from .control_plane.round import place
-from .control_plane.servers import find_program
 from .function_host import FunctionHost, HostedCode
 from .origins import combined, resolve_path
 from .process_group import ProcessGroup, ProgramFailure
@@ -52,7 +53,8 @@ class ExternalScheduler:
 
     If it has `extensions` instead, it is greedy with those. It runs in `folder` if that exists on the worker.
     A command that `is_binary` is built on kube-scheduler, and gets a control plane. `repeats` is the number
-    of runs on each round, if the user has set it.
+    of runs on each round, if the user has set it. `with_code` sets its `sources`, and the hash of a `program`
+    on PATH.
     """
 
     name: str
@@ -63,6 +65,8 @@ class ExternalScheduler:
     extensions: tuple[bytes | str, ...] = ()
     is_binary: bool = False
     repeats: int | None = None
+    sources: Sources = ()
+    program: bytes = b""
 
     @classmethod
     def of(
@@ -136,18 +140,32 @@ class ExternalScheduler:
                 raise KubestowError(f"{folder}: has no module {package}; name the folder that contains it")
         return replace(self, folder=os.path.abspath(folder))
 
+    def with_code(self) -> ExternalScheduler:
+        """Read the scheduler's files. Its hash and its runs then depend on those bytes alone."""
+        if self.command:
+            sources = command_files(self.command, self.folder)
+            program = program_digest(self.command, self.folder, sources, is_binary=self.is_binary)
+            return replace(self, sources=sources, program=program)
+        references = [each for each in (self.function, *self.extensions) if each]
+        modules = [each.partition(":")[0] for each in references if isinstance(each, str)]
+        objects = [unpack(each) for each in references if isinstance(each, bytes)]
+        return replace(self, sources=(*module_files(modules, self.folder), *object_files(objects)))
+
     def digest(self) -> str:
-        """Hash the files that the command or the function's name refers to."""
-        modules = [
-            each.partition(":")[0] for each in (self.function, *self.extensions) if isinstance(each, str)
-        ]
-        candidates = self.command or [f"{module.replace('.', '/')}.py" for module in modules]
-        if self.is_binary:  # a program may come from PATH, and a file from `--config=FILE`
-            with suppress(KubestowError):
-                candidates = [find_program(self.command[0], self.folder), *self.command[1:]]
-            candidates = [each.removeprefix("--config=") for each in candidates]
-        paths = (Path(self.folder, argument) for argument in candidates)
-        return combined(_file_digest(p) for p in paths if os.path.isfile(p) and os.access(p, os.R_OK))
+        """Hash the files that `with_code` has read."""
+        return combined([*filter(None, [self.program]), *(file.digest for file in self.sources)])
+
+    def on_this_machine(self) -> ExternalScheduler:
+        """Return a scheduler that runs the code that `with_code` has read, or raise KubestowError."""
+        try:
+            if not self.command:
+                return replace(self, sources=on_this_machine(self.sources))
+            if self.program:
+                require_program(self.command[0], self.folder, self.program, is_binary=self.is_binary)
+            command, folder = command_on_this_machine(self.command, self.folder, self.sources)
+            return replace(self, command=command, folder=folder)
+        except KubestowError as error:
+            raise KubestowError(f"scheduler {self.name}: {error}") from None
 
     def place(self, snapshot: Snapshot) -> Placements | Plan:
         """Return the scheduler's decisions; raise KubestowError if it fails, times out or prints none."""
@@ -171,7 +189,9 @@ class ExternalScheduler:
         The process has the active extensions, but those that only steer greedy are left to a function.
         """
         inherited = tuple(each for each in ACTIVE if self.extensions or each.kind not in _GREEDY_ONLY)
-        code = HostedCode(self.function, self.extensions, inherited, self._working_folder)
+        code = HostedCode(
+            self.function, self.extensions, inherited, self._working_folder, (*SOURCES,), self.sources
+        )
         with self._attributed(), borrowed(code, partial(FunctionHost, code)) as host:
             return host.call(job, self.timeout)
 
@@ -205,11 +225,6 @@ class ExternalScheduler:
                 process = group.start(command, stdin=stdin, output="output", cwd=self._working_folder)
             group.wait_for(lambda: process.poll() == 0, process, self.timeout)
             return (group.folder / "output").read_bytes(), time.monotonic() - start
-
-
-def _file_digest(path: Path) -> bytes:
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").digest()
 
 
 def _decide(

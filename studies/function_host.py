@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 from ..models.extensions import ACTIVE, INHERITED, Extension, registered
 from ..models.tiers import CUSTOM_TIERS
 from ..solver.engines.shipping import pack
+from ..solver.engines.source_files import Sources, importing_from
 from .process_group import Child, Fork, ProcessGroup, exit_after
 from .user_code import has_imported_code, register
 
@@ -40,12 +41,17 @@ def allow_forking(allowed: bool) -> None:
 
 
 class HostedCode(NamedTuple):
-    """A function and extensions, each pickled or named; the study's extensions; and the working folder."""
+    """A function and extensions, each pickled or named; the study's extensions; and the working folder.
+
+    `inherited_sources` are the code of the study's extensions, and `sources` that of the scheduler.
+    """
 
     function: bytes | str
     extensions: tuple[bytes | str, ...]
     inherited: tuple[Extension, ...]
     folder: str | None
+    inherited_sources: tuple[Sources, ...] = ()
+    sources: Sources = ()
 
     @property
     def is_new_here(self) -> bool:
@@ -61,7 +67,16 @@ class FunctionHost:
     """The caller's side of a host; a `Service`."""
 
     def __init__(self, code: HostedCode) -> None:
-        settings = pickle.dumps((sys.path, code.function, code.extensions, pack(code.inherited)))
+        settings = pickle.dumps(
+            (
+                sys.path,
+                code.function,
+                code.extensions,
+                pack(code.inherited),
+                code.inherited_sources,
+                code.sources,
+            )
+        )
         self._group = group = ProcessGroup()
         self._is_busy = False
         self._process: Child
@@ -125,7 +140,9 @@ def _thread_count() -> int:
 
 def serve(folder: Path) -> None:
     """Register the study's extensions and the scheduler's own, and call each job with the scheduler."""
-    path, function, own_extensions, inherited = pickle.loads((folder / "code").read_bytes())
+    path, function, own_extensions, inherited, inherited_sources, sources = pickle.loads(
+        (folder / "code").read_bytes()
+    )
     sys.path[:0] = [os.getcwd(), *path]
     requests, output = os.dup(0), os.dup(1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
@@ -134,8 +151,12 @@ def serve(folder: Path) -> None:
     _import_interfaces()
     threads = _thread_count()
     with ExitStack() as stack:
+        for each in inherited_sources:
+            stack.enter_context(importing_from(each))
+        extensions = pickle.loads(inherited)
+        stack.enter_context(importing_from(sources))
         schedule = _load(function) if function else None
-        for extension in pickle.loads(inherited):
+        for extension in extensions:
             stack.enter_context(registered(extension))
             INHERITED.add(str(extension))
         n_tiers = len(CUSTOM_TIERS)

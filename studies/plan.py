@@ -26,7 +26,7 @@ from .origins import Instance, digest_of, existing_path
 from .scenario_runs import ScenarioOrigin
 from .served_names import served_names
 from .sources import instances_of
-from .user_code import LISTED, UserCode, digest_of_object
+from .user_code import LISTED, UserCode, digest_of_code, digest_of_object
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -82,15 +82,11 @@ class LoadedVariant:
 
 @dataclass(frozen=True)
 class External:
-    """A user's scheduler: its settings in the study file, how to run it, and the hash of its code.
-
-    `files_digest` is the hash of its files alone, if a run should fail when they have changed.
-    """
+    """A user's scheduler: its settings in the study file, how to run it, and the hash of its code."""
 
     settings: OwnScheduler
     scheduler: ExternalScheduler
     digest: str
-    files_digest: str = ""
 
 
 @dataclass(frozen=True)
@@ -192,7 +188,7 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
     if study.extensions:
         context["extensions"] = [[reference, code.digest(reference)] for reference in study.extensions]
     if enclosing := [each.install for each in ACTIVE if each not in LISTED]:
-        context["registered"] = digest_of_object(enclosing)
+        context["registered"] = digest_of_code(enclosing)
     if options and (options.limits or options.tiers):
         context["options"] = repr((options.limits, options.tiers))
     if options and options.methods:
@@ -202,12 +198,12 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
 
 def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied) -> External:
     if ready := supplied.schedulers.get(settings.name):
-        return External(settings, ready, ready.digest() + digest_of_object(ready))
+        scheduler = ready.with_code()
+        return External(settings, scheduler, scheduler.digest() + digest_of_object(ready))
     references = [settings.python] if settings.python in code.supplied else settings.extensions
     digests = "".join(reference + code.digest(reference) for reference in references)
-    scheduler = ExternalScheduler.of_entry(settings, code, math.inf)  # each run sets a timeout
-    files_digest = scheduler.digest()
-    return External(settings, scheduler, files_digest + digests, files_digest)
+    scheduler = ExternalScheduler.of_entry(settings, code, math.inf).with_code()  # each run sets a timeout
+    return External(settings, scheduler, scheduler.digest() + digests)
 
 
 def _identifying(settings: OwnScheduler, *excluded: str) -> dict[str, Any]:

@@ -6,7 +6,6 @@ tier of the plan's objective, or a single error row.
 
 from __future__ import annotations
 
-import os
 import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any
@@ -179,14 +178,7 @@ def _simulate(run: Run, origin: ScenarioOrigin, snapshot: Snapshot, digest: str)
 
 
 def _scheduler(run: Run, external: External) -> ExternalScheduler:
-    scheduler = replace(external.scheduler, timeout=external.settings.timeout or run.time_limit)
-    if (
-        external.files_digest
-        and os.path.isdir(scheduler.folder)
-        and scheduler.digest() != external.files_digest
-    ):
-        raise KubestowError(f"scheduler {scheduler.name}: its files have changed; start the study again")
-    return scheduler
+    return replace(external.scheduler, timeout=external.settings.timeout or run.time_limit).on_this_machine()
 
 
 def _external_plan(

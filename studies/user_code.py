@@ -14,17 +14,18 @@ from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, Final
 from uuid import uuid4
 
-import cloudpickle
-
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, Extension, attributed
 from ..solver.engines.shipping import pack
+from ..solver.engines.source_files import SOURCES, Sources, importing_from, is_from_sources
+from .code_files import module_files, object_files
+from .origins import combined
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
-_IMPORTED: Final[dict[str, tuple[Path, str]]] = {}
-"""The file and hash of each module that was imported from a study's folder."""
+_STUDIES: Final[list[ExitStack]] = []
+"""The blocks of `UserCode.extended` that are being executed."""
 
 LISTED: Final[list[Extension]] = []
 """The active extensions that a study or suite lists, as opposed to those of an enclosing `with` block."""
@@ -44,25 +45,33 @@ class UserCode:
 
     file: str
     supplied: Mapping[str, Callable[..., Any]] = field(default_factory=dict)
+    _imported: dict[str, tuple[Callable[..., Any], Sources]] = field(default_factory=dict, compare=False)
 
     def function(self, reference: str) -> Callable[..., Any]:
         """Return a function; raise KubestowError if it cannot be imported."""
         if reference in self.supplied:
             return self.supplied[reference]
-        return import_function(reference, Path(self.file).parent)
+        if reference not in self._imported:
+            self._imported[reference] = _import(reference, Path(self.file).parent)
+        return self._imported[reference][0]
 
     def digest(self, reference: str) -> str:
-        """Return a hash that changes when a function is edited."""
+        """Return a hash that changes when a function, its package or a module that it imports is edited."""
         function = self.function(reference)
         if reference in self.supplied:
-            return digest_of_object(function)
-        return _source_digest(sys.modules[reference.partition(":")[0]])
+            return digest_of_code(function)
+        digests = [file.digest for file in self._imported[reference][1]]
+        if len(digests) > 1:
+            return combined(digests)
+        return digests[0].hex() if digests else _source_digest(sys.modules[reference.partition(":")[0]])
 
     @contextmanager
     def extended(self, references: Sequence[str]) -> Iterator[None]:
-        """Register the extensions that the file lists, for the duration of a block."""
+        """Register the extensions that the file lists for a block, in which code is read only once."""
         n_active, n_listed = len(ACTIVE), len(LISTED)
         with ExitStack() as stack:
+            _STUDIES.append(stack)
+            stack.callback(_STUDIES.remove, stack)
             for number, reference in enumerate(references):
                 try:
                     register(stack, reference, self.function(reference))
@@ -89,35 +98,53 @@ def register(stack: ExitStack, reference: str, function: Callable[[], object]) -
 
 def import_function(reference: str, folder: str | Path) -> Callable[..., Any]:
     """Import `MODULE:FUNCTION`, from a folder if the module is there; raise KubestowError on failure."""
+    return _import(reference, folder)[0]
+
+
+def _import(reference: str, folder: str | Path) -> tuple[Callable[..., Any], Sources]:
     module, _, name = reference.partition(":")
     if not module or not name:
         raise KubestowError(f"must be MODULE:FUNCTION, such as idea:extensions, not {reference!r}")
     location = os.path.abspath(folder)
-    file = Path(location, f"{module.replace('.', '/')}.py")
-    version = (file, hashlib.sha256(file.read_bytes()).hexdigest()) if os.access(file, os.R_OK) else None
-    if version and _IMPORTED.get(module, version) != version:
-        sys.modules.pop(module, None)  # it was edited, or is another study's module of the same name
+    sources = module_files([module], location)
+    # A study that has already imported these files keeps that version.
+    paths = {file.path for file in sources}
+    sources = next((each for each in SOURCES if {file.path for file in each} == paths), sources)
+    _retain(sources)
     importlib.invalidate_caches()
     sys.path.insert(0, location)
     try:
-        function = resolve_name(reference)
+        with importing_from(sources):
+            function = resolve_name(reference)
     except (Exception, SystemExit) as error:  # importing runs the user's code
         raise KubestowError(f"cannot import {reference}: {type(error).__name__}: {error}") from None
     finally:
         sys.path.remove(location)
     if not callable(function):
         raise KubestowError(f"{reference} is not a function")
-    if version and getattr(sys.modules[module], "__file__", None) == str(file):
-        _IMPORTED[module] = version
-        cloudpickle.register_pickle_by_value(sys.modules[module])  # a Dask worker may lack the file
-        if location not in sys.path:
-            sys.path.append(location)  # for imports inside its functions
-    return function  # type: ignore[no-any-return]
+    if location not in sys.path and any(Path(file.path).is_relative_to(location) for file in sources):
+        sys.path.append(location)  # for imports whose names its functions compute
+    return function, sources
+
+
+def _retain(sources: Sources) -> None:
+    """Import some code from these bytes, here and in workers, until the current study ends."""
+    if _STUDIES and sources and sources not in SOURCES:
+        _STUDIES[-1].enter_context(importing_from(sources))
 
 
 def has_imported_code() -> bool:
     """Whether this process has imported a module from a study's folder."""
-    return bool(_IMPORTED)
+    return bool(SOURCES) or any(map(is_from_sources, list(sys.modules.values())))
+
+
+def digest_of_code(value: object) -> str:
+    """Hash a function or plugins as `digest_of_object` does, with the files that they need."""
+    sources = object_files(value)
+    _retain(sources)
+    own_file = _source_digest(value)
+    others = [file.digest for file in sources if file.digest.hex() != own_file]
+    return digest_of_object(value) + (combined(others) if others else "")
 
 
 def digest_of_object(value: object) -> str:

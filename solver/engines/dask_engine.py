@@ -8,7 +8,8 @@ import signal
 import threading
 import time
 import warnings
-from asyncio import wait_for
+from asyncio import run_coroutine_threadsafe, wait_for
+from concurrent.futures import CancelledError, Future
 from contextlib import ExitStack, contextmanager, suppress
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
 
 # Seconds to wait for an existing scheduler.
 CONNECT_TIMEOUT = 10.0
+# Seconds to wait during a run for a scheduler that does not answer, or whose workers are all gone.
+LOST_TIMEOUT = 60.0
+_QUERY_SECONDS = 1.0
 _POLL_SECONDS = 0.01
 _STOP_SECONDS = 0.5
 
@@ -80,13 +84,71 @@ def open_dask(address: str | None, slots: int) -> Iterator[DaskEngine]:
                 )
             )
             stack.callback(_stop_workers, cluster, interrupt)
-        client = stack.enter_context(
-            distributed.Client(address or cluster, timeout=CONNECT_TIMEOUT, set_as_default=False)
-        )
+        stack.enter_context(_without_client_logs())
+        client = distributed.Client(address or cluster, timeout=CONNECT_TIMEOUT, set_as_default=False)
+        stack.callback(_close, client)
         if address is None and hasattr(os, "setpgrp"):
             client.run(os.setpgrp)  # Ctrl-C in a terminal then reaches only this process
         interrupt.raises = False
         yield DaskEngine(client, sum(client.nthreads().values()) if address else slots, interrupt)
+
+
+@contextmanager
+def _without_client_logs() -> Iterator[None]:
+    """Hide the tracebacks that a client logs when it loses its scheduler, which `_lost_cluster` reports."""
+    loggers = [logging.getLogger(f"distributed.{name}") for name in ("client", "batched", "utils")]
+
+    def has_no_traceback(record: logging.LogRecord) -> bool:
+        return not record.exc_info
+
+    for logger in loggers:
+        logger.addFilter(has_no_traceback)
+    try:
+        yield
+    finally:
+        for logger in loggers:
+            logger.removeFilter(has_no_traceback)
+
+
+def _close(client: Any) -> None:
+    with suppress(TimeoutError, OSError):  # the scheduler is lost
+        client.close(timeout=min(CONNECT_TIMEOUT, LOST_TIMEOUT))
+
+
+def _lost_cluster(reason: str) -> KubestowError:
+    return KubestowError(
+        f"lost the Dask cluster: {reason}; restore it and repeat the command, which resumes a study"
+    )
+
+
+class _Watchdog:
+    """Queries the scheduler while tasks run. Dask itself waits for ever for it, and for new workers."""
+
+    def __init__(self, client: Any) -> None:
+        self._client = client
+        self._query: Future[int] | None = None
+        self._since_query = self._since_workers = 0.0
+        self._has_answered = False
+
+    def wait(self, seconds: float) -> None:
+        """Sleep; raise KubestowError if the cluster has not been able to work for too long."""
+        time.sleep(seconds)
+        self._since_query += seconds
+        self._since_workers += seconds
+        if self._query is not None and self._query.done():
+            self._has_answered = not self._query.cancelled() and self._query.exception() is None
+            if self._has_answered and self._query.result():
+                self._since_workers, self._has_answered = 0.0, False
+            self._query = None
+        if self._query is None and self._since_query >= _QUERY_SECONDS:
+            self._since_query = 0.0
+            self._query = run_coroutine_threadsafe(self._n_workers(), self._client.loop.asyncio_loop)
+        if self._since_workers > LOST_TIMEOUT + _QUERY_SECONDS:
+            problem = "had no workers" if self._has_answered else "not answered"
+            raise _lost_cluster(f"its scheduler has {problem} for {LOST_TIMEOUT:g} s")
+
+    async def _n_workers(self) -> int:
+        return len(await wait_for(self._client.scheduler.ncores(), LOST_TIMEOUT))
 
 
 class _Interrupt:
@@ -145,6 +207,7 @@ class DaskEngine:
         queue = enumerate(tasks)
         running: dict[str, tuple[int, Any]] = {}
         completed = import_module("distributed").as_completed(loop=self._client.loop)
+        watchdog = _Watchdog(self._client)
         try:
             while True:
                 while len(running) < self.slots and not self._interrupt.is_set:
@@ -160,24 +223,37 @@ class DaskEngine:
                 while not completed.has_ready():
                     if self._interrupt.is_set:
                         raise KeyboardInterrupt
-                    time.sleep(_POLL_SECONDS)
+                    watchdog.wait(_POLL_SECONDS)
                 future = next(completed)
                 number, _ = running.pop(future.key)
-                yield number, _result(future)
+                yield number, self._result(future)
         except KeyboardInterrupt:
-            self._client.cancel([future for _, future in running.values()])
+            with suppress(Exception):  # the type of error depends on how a scheduler was lost
+                self._client.sync(
+                    self._cancel, [f for _, f in running.values()], callback_timeout=CONNECT_TIMEOUT
+                )
+
+    async def _cancel(self, futures: list[Any]) -> None:
+        await self._client.cancel(futures, asynchronous=True)
 
     def _submit(self, *call: Any) -> Any:
         with warnings.catch_warnings():
             warnings.filterwarnings("ignore", "Sending large graph")
+            if self._client.status != "running":
+                raise _lost_cluster("the connection to its scheduler was closed")
             return self._client.submit(*call, pure=False)
 
-
-def _result(future: Any) -> Any:
-    """Return a task's result or raise its error. Ctrl-C reaches workers too, and cancels their futures."""
-    try:
-        return future.result()
-    except import_module("distributed.client").FutureCancelledError:
-        raise KeyboardInterrupt from None
-    except import_module("distributed").scheduler.KilledWorker as error:
-        return Lost(InternalError(f"a Dask worker was lost: {error}"))
+    def _result(self, future: Any) -> Any:
+        """Return a task's result or raise its error. Ctrl-C and a lost scheduler both cancel futures."""
+        try:
+            return future.result(timeout=LOST_TIMEOUT)
+        except import_module("distributed").scheduler.KilledWorker as error:
+            return Lost(InternalError(f"a Dask worker was lost: {error}"))
+        except (CancelledError, TimeoutError) as error:
+            if self._interrupt.is_set:
+                raise KeyboardInterrupt from None
+            if future.status == "error":  # the task's own
+                raise
+            is_closed = "connection" in str(error) or self._client.status != "running"
+            reason = "the connection to its scheduler was closed" if is_closed else "it has dropped a task"
+            raise _lost_cluster(reason) from None

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +11,7 @@ import cloudpickle
 from ...models.errors import KubestowError
 from ...models.extensions import ACTIVE, Extension
 from ..extensions import using
+from .source_files import SOURCES, importing_from, on_this_machine
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -36,15 +38,19 @@ def unpack(content: bytes) -> Any:
 
 
 def pack_task(work: Work, task: Any) -> bytes:
-    """Serialise a task with the plugins that are registered now."""
-    return pack((ACTIVE, work, task))
+    """Serialise a task with the plugins that are registered now, and the code that they need."""
+    return pack((SOURCES, pack((ACTIVE, work, task))))
 
 
 def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda progress: None) -> Any:
     """Run the result of `pack_task` on packed shared data."""
-    extensions, work, argument = unpack(task)
-    with using(extensions):
-        return work(_unpack_once(shared, *extensions), argument, report)
+    code, content = unpack(task)
+    with ExitStack() as stack:
+        for sources in code:
+            stack.enter_context(importing_from(on_this_machine(sources)))
+        extensions, work, argument = unpack(content)
+        with using(extensions):
+            return work(_unpack_once(shared, *extensions), argument, report)
 
 
 @lru_cache(maxsize=1)
