@@ -44,7 +44,7 @@ _OTHER_MARK: Final = {".": ",", ",": "."}
 _CLOCK: Final = re.compile(r"(?:(\d+)(?:-| days?,? ))?(\d+):([0-5]\d):([0-5]\d(?:[.,]\d+)?)", re.ASCII)
 _DAYS: Final = re.compile(r"(\d+(?:\.\d+)?)d(?:ays?)?(\d.*)?", re.ASCII)
 _YEAR_FIRST: Final = re.compile(r"(\d{4})[-/.](\d\d?)[-/.](\d\d?)(?:[ T](\d\d?)(:.*))?", re.ASCII)
-_OTHER_DATE: Final = re.compile(r"\d+[-/.]\w+[-/.]\d+(?![\d.,])|\d* ?[A-Za-z]{3,}.*\d{4}")
+_OTHER_DATE: Final = re.compile(r"\d+[-/.]\w+[-/.]\d+(?![\d.,])|\d* ?[A-Za-z]{3,}.*(19|20)\d\d")
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 _MISSING: Final = frozenset(("", "na", "n/a", "nan", "nat", "null", "none", "<na>", "-", "\\n"))
 _MAX_LENGTH: Final = 64
@@ -93,8 +93,8 @@ def number(cell: Cell, decimal: str) -> Number | None:
         return None if isinstance(cell, Time) else cell if isinstance(cell, int) else Fraction(cell)
     if len(cell) > _MAX_LENGTH:
         return None
-    if cell.isascii() and cell.isdigit():
-        return int(cell)
+    if (digits := cell.removesuffix(".0")).isascii() and digits.isdigit():  # pandas writes 8.0
+        return int(digits)
     text = cell.replace("\u2212", "-")
     if _SPACED_GROUPS.fullmatch(text):
         return Fraction(re.sub(r"[^\d.,+-]", "", text).replace(",", "."))
@@ -138,9 +138,12 @@ def time(cell: Cell, decimal: str, date_format: str = "") -> Number | Time:
             return date(datetime.strptime(text_of(cell), date_format))
         except (ValueError, re.error):
             raise ValueError(f"{quoted(cell)} does not have the format {date_format}") from None
+    text = str(cell)
+    if text[4:8:3] == "--":  # the usual form, quickly
+        with suppress(ValueError):
+            return date(datetime.fromisoformat(text))
     if (value := number(cell, decimal)) is not None:
         return value
-    text = str(cell)
     if match := _YEAR_FIRST.fullmatch(re.sub(" (UTC|GMT)$", "Z", text)):
         year, month, day, hour, rest = match.groups()
         with suppress(ValueError):

@@ -134,7 +134,9 @@ def _parsed(rows: Rows, column: Column) -> list[Number | Time | None]:
 
 def as_time(value: Number | Time, column: Column) -> Time:
     """Return a plain number in its column's unit."""
-    return value if isinstance(value, Time) else Time(round(value * (column.unit or SECOND)))
+    if isinstance(value, Time):
+        return value
+    return Time(round(value * int(column.unit or SECOND)))
 
 
 def _instants(rows: Rows, column: Column, *, checks_year: bool) -> list[Time | None]:
@@ -207,9 +209,11 @@ def _clip(rows: Rows, instants: Mapping[str, list[int | None]]) -> dict[str, set
     first, last = min(known), max(known)
     arrivals, ends, starts = instants["arrival"], instants["end"], instants.get("start")
     clipped: dict[str, set[int]] = {"arrival": set(), "end": set()}
+    # If only the first or last row has no times at all, it more likely holds units or totals.
+    has_timeless_jobs = any(arrivals[k] is None and ends[k] is None for k in range(1, len(rows) - 1))
     for k in filter(rows.is_valid, range(len(rows))):
-        may_be_total = k == len(rows) - 1 and ends[k] is None and not clipped["arrival"]
-        if arrivals[k] is None and not (starts and starts[k] is not None) and not may_be_total:
+        is_job = has_timeless_jobs or ends[k] is not None
+        if is_job and arrivals[k] is None and not (starts and starts[k] is not None):
             arrivals[k] = (starts or arrivals)[k] = first
             clipped["arrival"].add(rows.numbers[k])
         if ends[k] is None and (starts or arrivals)[k] is not None:

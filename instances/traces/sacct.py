@@ -155,7 +155,7 @@ def _resources(record: Mapping[str, str]) -> dict[str, Cell]:
     cpus = _amount(tres.get("cpu") or _first(record, _CPUS))
     memory_text = tres.get("mem") or record.get("ReqMem", "")
     # Before Slurm 21.08, ReqMem is for each CPU or each node.
-    memory = _amount(memory_text, "M") * {"c": cpus, "n": nodes}.get(memory_text[-1:], 1)
+    memory = _amount(memory_text, "M") * {"c": cpus, "n": Decimal(nodes)}.get(memory_text[-1:], 1)
     gpus = _amount(tres.get("gres/gpu", "")) or sum(
         (_amount(text) for name, text in tres.items() if name.startswith("gres/gpu:")), Decimal()
     )

@@ -7,13 +7,12 @@ import os
 import sys
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from importlib.abc import SourceLoader
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, SourceFileLoader
 from importlib.util import spec_from_file_location
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from threading import Lock
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NoReturn
 
 from ...models.errors import KubestowError
 from ...models.output_file import write_file
@@ -107,26 +106,18 @@ def on_this_machine(sources: Sources) -> Sources:
     return tuple(replace(file, path=root + file.path) for file in sources)
 
 
-class _Loader(SourceLoader):
+class _Loader(SourceFileLoader):
     """Compiles a module's bytes. Cached bytecode can miss an edit that keeps the size of a file."""
 
     def __init__(self, file: SourceFile) -> None:
+        super().__init__(file.module, file.path)
         self.file = file
 
-    def get_filename(self, fullname: str | None = None) -> str:
-        return self.file.path
-
     def get_data(self, path: str) -> bytes:
-        return self.file.content or b"" if path == self.file.path else Path(path).read_bytes()
+        return (self.file.content or b"") if path == self.path else super().get_data(path)
 
-    def get_resource_reader(self, name: str) -> object:
-        from importlib.resources.readers import FileReader
-
-        return FileReader(self)
-
-    @property
-    def path(self) -> str:
-        return self.file.path
+    def path_stats(self, path: str) -> NoReturn:
+        raise OSError  # Python then neither reads nor writes bytecode
 
 
 class _Finder:

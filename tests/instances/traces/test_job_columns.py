@@ -91,16 +91,16 @@ def test_placeholder_for_a_start_is_invalid(tmp_path):
 
 
 def test_jobs_that_outlast_the_table_are_clipped_to_it(tmp_path):
-    text = "arrival,start,end,cpu\n,,,1\n,,50,1\n10,20,,1\n30,30,100,1\n"
+    text = "arrival,start,end,cpu\n,,50,1\n,,,1\n10,20,,1\n30,30,100,1\n"
     scenario = load(tmp_path, text)
-    assert times_of(scenario) == [(10, 90), (10, 40), (10, 80), (30, 70)]
+    assert times_of(scenario) == [(10, 40), (10, 90), (10, 80), (30, 70)]
     assert notes_of(scenario)[1:] == [
         "arrival: jobs without a value, which arrive at the table's first time: 2",
         "end: jobs without a value, which run until the table's last time: 2",
     ]
     assert times_of(load(tmp_path, text, skipInvalid=True)) == [(30, 70)]
-    with pytest.raises(InputError, match="row 3: arrival: required"):
-        load(tmp_path, "arrival,end,cpu\n0,5,1\n,,1\n")
+    with pytest.raises(InputError, match="row 2: arrival: required"):
+        load(tmp_path, "arrival,end,cpu\n,,cores\n0,5,1\n,,1\n")
 
 
 def test_header_keeps_its_spelling(tmp_path):
