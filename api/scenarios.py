@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def load_scenario(
-    scenario: str | Path, *, jobs: object = None, kube_version: str | None = None, feature_gates: str = ""
+    scenario: str | Path, *, table: object = None, kube_version: str | None = None, feature_gates: str = ""
 ) -> Scenario:
     """Read a scenario for `simulate`, optionally with a job table from this program.
 
@@ -27,13 +27,13 @@ def load_scenario(
     ----------
     scenario : str or Path
         A file or the name of a bundled scenario.
-    jobs : data frame, optional
+    table : data frame, optional
         A table of pandas, Polars or Arrow, or a mapping from names to columns. It is read by the `jobs`
         events that name no `file`. If the scenario has no `jobs` event, it is replayed from the start.
     """
     require_string("feature_gates", feature_gates)
     path, gates = scenarios.locate(str(scenario)), FeatureGates.parse(feature_gates)
-    loaded = loader.load_scenario(path, catalogue.locate, gates, frame=jobs)
+    loaded = loader.load_scenario(path, catalogue.locate, gates, frame=table)
     snapshot = loaded.snapshot
     if kube_version is not None or scenario not in scenarios.NAMES:
         snapshot = with_release(snapshot, None if kube_version is None else release(kube_version))

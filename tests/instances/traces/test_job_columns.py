@@ -164,15 +164,15 @@ def test_data_frame_is_replayed(tmp_path, library):
     if library:
         frame = getattr(pytest.importorskip(library), "table" if library == "pyarrow" else "DataFrame")(frame)
     frame = frame.set_index("arrival") if library == "pandas" else frame
-    scenario = ks.load_scenario(write_scenario(tmp_path), jobs=frame)
+    scenario = ks.load_scenario(write_scenario(tmp_path), table=frame)
     assert summary_of(scenario)["jobs"]["waitSeconds"]["mean"] == pytest.approx(250, abs=1)
 
 
 def test_data_frame_is_not_ignored_for_a_file(tmp_path):
     with pytest.raises(InputError, match=r"jobs\.file: a data frame was passed too"):
-        ks.load_scenario(write_scenario(tmp_path, table(tmp_path, "")), jobs={})
+        ks.load_scenario(write_scenario(tmp_path, table(tmp_path, "")), table={})
     with pytest.raises(InputError, match="must be a data frame or a mapping, not list"):
-        ks.load_scenario(write_scenario(tmp_path), jobs=[1])
+        ks.load_scenario(write_scenario(tmp_path), table=[1])
 
 
 SWF = """\
