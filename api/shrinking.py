@@ -2,29 +2,27 @@
 
 from __future__ import annotations
 
-import re
-from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..models.errors import KubestowError
 from ..models.output_file import write_file
 from ..reports.studies.shrunk import case_text
 from ..solver.deadline import Deadline
+from ..studies.regress.scheduler import as_recorded
 from ..studies.services import reusing_services
 from ..studies.shrinking.shrink import Shrunk, shrink
+from .evidence import unused_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ..models.inputs.suite import KnownInstance
     from ..models.results.regress import Regression, ShrunkCase
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
     from ..studies.external import ExternalScheduler
     from ..studies.regress.running import SolvedSuite
     from .observer import Observer
-
-_MAX_NAME_LENGTH = 100
 
 
 class _Target(NamedTuple):
@@ -50,13 +48,6 @@ def shrink_round(
     return shrunk._replace(result=_written(shrunk, snapshot, Path(file)))
 
 
-def prepare_folder(folder: str) -> None:
-    """Raise KubestowError if cases cannot be written to a folder, which need not exist yet."""
-    existing = next(path for path in (Path(folder), *Path(folder).absolute().parents) if path.exists())
-    if not existing.is_dir():
-        raise KubestowError(f"--shrink: {existing} is not a folder")
-
-
 def with_shrunk_cases(
     regression: Regression,
     solved: SolvedSuite,
@@ -66,6 +57,7 @@ def with_shrunk_cases(
     seconds: float,
     progress: Observer,
     other: ExternalScheduler | None,
+    known: Mapping[str, KnownInstance],
 ) -> Regression:
     """Shrink each loss and failure in a share of the time. `other` is another version of its namesake."""
     targets = list(_targets(regression, solved, schedulers))
@@ -74,6 +66,10 @@ def with_shrunk_cases(
     for number, (snapshot, scheduler, tier) in enumerate(targets):
         name = scheduler if isinstance(scheduler, str) else scheduler.name
         progress.announce(f"shrinking {number + 1} of {len(targets)}: {snapshot.name}, {name}")
+        earlier = other if other and other.name == name else None
+        if not isinstance(scheduler, str):
+            scheduler = as_recorded(scheduler, snapshot, known.get(snapshot.name))
+            earlier = earlier and as_recorded(earlier, snapshot, known.get(snapshot.name))
         try:
             shrunk = shrink(
                 snapshot,
@@ -81,7 +77,7 @@ def with_shrunk_cases(
                 options,
                 deadline.remaining / (len(targets) - number),
                 progress.watch,
-                other=other if other and other.name == name else None,
+                other=earlier,
                 tier=tier,
                 failures=tier is None,
             )
@@ -89,7 +85,7 @@ def with_shrunk_cases(
             return regression.model_copy(update={"shrunk": tuple(cases), "interrupted": True})
         if shrunk.manifests:
             Path(folder).mkdir(parents=True, exist_ok=True)
-        cases.append(_written(shrunk, snapshot, _unused_file(folder, snapshot.name, name)))
+        cases.append(_written(shrunk, snapshot, unused_file(folder, snapshot.name, name, "yaml")))
         if shrunk.interrupted:
             return regression.model_copy(update={"shrunk": tuple(cases), "interrupted": True})
     return regression.model_copy(update={"shrunk": tuple(cases)})
@@ -107,14 +103,6 @@ def _targets(
             if judged.verdict == "worse" and judged.scheduler != "optimal":
                 yield _Target(snapshot, schedulers.get(judged.scheduler, "greedy"), judged.first_difference)
         yield from (_Target(snapshot, schedulers[name], None) for name in result.errors if name in schedulers)
-
-
-def _unused_file(folder: str, instance: str, scheduler: str) -> Path:
-    """Name a case. An earlier one is never replaced, because a suite may include it."""
-    stem = re.sub(r"(\.(ya?ml|json|gz))+$", "", instance.rstrip("/").rpartition("/")[2])
-    stem = re.sub(r"[^\w.]+", "-", f"{stem[:_MAX_NAME_LENGTH]}-{scheduler}").strip("-.")
-    paths = (Path(folder, f"{stem}{f'-{number}' if number > 1 else ''}.yaml") for number in count(1))
-    return next(path for path in paths if not path.exists())
 
 
 def _written(shrunk: Shrunk, snapshot: Snapshot, path: Path) -> ShrunkCase:

@@ -26,7 +26,13 @@ from ..solver.options import SolveOptions
 from ..studies.external import ExternalScheduler
 from ..studies.regress.rounds import best_known, judge_suite
 from ..studies.regress.running import RoundResult, SolvedSuite, solve_suite
-from ..studies.regress.scheduler import earlier_scheduler, entry_of, named_schedulers, scheduler_in
+from ..studies.regress.scheduler import (
+    as_recorded,
+    earlier_scheduler,
+    entry_of,
+    named_schedulers,
+    scheduler_in,
+)
 from ..studies.regress.sources import expanded, round_of, with_served_pods
 from ..studies.regress.timing import (
     Installed,
@@ -39,6 +45,7 @@ from ..studies.rows import versions
 from ..studies.served_names import served_names
 from ..studies.services import reusing_services
 from ..studies.user_code import UserCode
+from .evidence import require_folder, with_logs
 from .notes import with_notes_and_conditions
 from .observer import SILENT, Observer
 
@@ -119,7 +126,8 @@ def first_run(
     if load_error := next((each.error for each in rounds if each.error), None):
         raise KubestowError(load_error)
     judged = _solve_and_judge(name, suite, rounds, {}, schedulers, progress)
-    return replace(judged, document=document, scheduler=scheduler)
+    result = with_logs(judged.regression, judged.solved, None)
+    return replace(judged, regression=result, document=document, scheduler=scheduler)
 
 
 def run_suite(
@@ -161,10 +169,8 @@ def _run_loaded(
     baseline = other_kubestow(against_install) if against_install is not None else other
     for each in filter(None, (*schedulers, other)):
         each.require_programs()
-    if folder := cli_options.get("shrink"):
-        from .shrinking import prepare_folder
-
-        prepare_folder(folder)
+    for option in filter(cli_options.get, ("shrink", "logs")):
+        require_folder(f"--{option}", cli_options[option])
     rounds = load_rounds(suite, progress, only, schedulers)
     judged = _solve_and_judge(
         argument,
@@ -176,13 +182,13 @@ def _run_loaded(
         complete_suite=not only,
         solve_again=cli_options.get("solve", False),
     )
-    result = judged.regression
-    if folder and not result.interrupted:
+    result = with_logs(judged.regression, judged.solved, cli_options.get("logs"))
+    if (folder := cli_options.get("shrink")) and not result.interrupted:
         from .shrinking import with_shrunk_cases
 
         by_name, seconds = {each.name: each for each in schedulers}, cli_options["shrink_time_limit"]
         result = with_shrunk_cases(
-            result, judged.solved, by_name, _options(suite), folder, seconds, progress, other
+            result, judged.solved, by_name, _options(suite), folder, seconds, progress, other, known
         )
     if baseline is not None and not result.interrupted:
         try:
@@ -256,9 +262,16 @@ def _solve_and_judge(
         listener=progress.watch,
     )
     judgements = judge_suite(solved, known, _VERSION, complete_suite=complete_suite)
-    result = Regression(suite=name, version=_VERSION, instances=judgements, interrupted=solved.interrupted)
+    result = Regression(
+        suite=name,
+        version=_VERSION,
+        instances=judgements,
+        interrupted=solved.interrupted,
+        never_ran=solved.never_ran,
+    )
     conditions = (item for row in solved.results.values() for item in dict.fromkeys(row.conditions))
-    result = with_notes_and_conditions(result, (), conditions)
+    notes = (f"{key}: {note}" for key, row in sorted(solved.results.items()) for note in row.notes)
+    result = with_notes_and_conditions(result, notes, conditions)
     return JudgedSuite(suite, known, solved, result)
 
 
@@ -300,7 +313,14 @@ def _time_rounds(
         for each in solved.rounds
         if each.snapshot and not each.scenario and scheduler.name not in solved.results[each.name].skipped
     }
-    return time_schedulers(scheduler, baseline, snapshots, **settings)
+
+    def with_recorded_names(version: ExternalScheduler) -> ExternalScheduler:
+        by_round = (as_recorded(version, each, judged.known.get(name)) for name, each in snapshots.items())
+        return replace(version, renamed=tuple(sorted({pair for each in by_round for pair in each.renamed})))
+
+    return time_schedulers(
+        with_recorded_names(scheduler), with_recorded_names(baseline), snapshots, **settings
+    )
 
 
 def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:

@@ -17,7 +17,7 @@ scheduler_options = options(
     click.option(
         "--scheduler",
         metavar="COMMAND",
-        help="Also score this command, python:MODULE:FUNCTION, or binary:COMMAND (docs/schedulers.md).",
+        help="Also score this command, python:MODULE:FUNCTION, binary:COMMAND or program:COMMAND.",
     ),
     click.option(
         "--scheduler-timeout",
@@ -26,6 +26,17 @@ scheduler_options = options(
         default=60.0,
         show_default=True,
         help="Time that --scheduler gets for each instance.",
+    ),
+    click.option(
+        "--scheduler-quiet-period",
+        metavar="DURATION",
+        type=Duration(FiniteRange(min=0, min_open=True)),
+        help="A program:COMMAND is done after this time without a decision; 5 s by default.",
+    ),
+    click.option(
+        "--scheduler-name",
+        metavar="NAME",
+        help="Give a binary or program all pending pods with this schedulerName (docs/schedulers.md).",
     ),
 )
 
@@ -46,12 +57,14 @@ def reject_time_limit_without_shrink(cli_options: Mapping[str, Any]) -> None:
         raise click.UsageError("--shrink-time-limit requires --shrink")
 
 
-def scheduler_of(cli_options: Mapping[str, Any]) -> ExternalScheduler | None:
-    """Read the external scheduler, if there is one."""
+def scheduler_of(cli_options: Mapping[str, Any], *independent: str) -> ExternalScheduler | None:
+    """Read the external scheduler, if there is one. The `independent` options are valid without it."""
     from ..studies.external import ExternalScheduler
 
     if cli_options["scheduler"] is not None:
-        return ExternalScheduler.of(cli_options["scheduler"], cli_options["scheduler_timeout"])
-    if was_given("scheduler_timeout"):
-        raise click.UsageError("--scheduler-timeout requires --scheduler")
+        scheduler = ExternalScheduler.of(cli_options["scheduler"], cli_options["scheduler_timeout"])
+        return scheduler.with_settings(cli_options["scheduler_quiet_period"], cli_options["scheduler_name"])
+    for name in ("scheduler_timeout", "scheduler_quiet_period", "scheduler_name"):
+        if was_given(name) and name not in independent:
+            raise click.UsageError(f"--{name.replace('_', '-')} requires --scheduler")
     return None

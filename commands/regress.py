@@ -57,6 +57,12 @@ _judging_options = options(
     ),
     shrink_time_option,
     click.option(
+        "--logs",
+        metavar="DIR",
+        type=click.Path(file_okay=False),
+        help="Keep the logs of schedulers that fail or get worse here; by default in a temporary folder.",
+    ),
+    click.option(
         "--against-scheduler",
         metavar="FOLDER|COMMAND",
         help="Compare the scheduler's run time with its version in this folder, or with another scheduler.",
@@ -127,19 +133,17 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
     file. Existing files are never overwritten.
     """
     from ..api.suites import first_run
-    from ..reports.studies.regress import created_report
+    from ..reports.studies.regress import created_report, never_ran
 
     read_search_options(cli_options)  # validate before anything is read
     with observed(announce=status) as progress:
         solved = first_run(suite, instances, cli_options, scheduler_of(cli_options), progress)
     result = solved.regression
-    if result.interrupted or solved.unsolved_names:
+    if result.interrupted or solved.unsolved_names or result.never_ran:
         _print(result, printing)
         _exit_if_interrupted(result)
-        exit_with(
-            INCOMPLETE,
-            f"{solved.unsolved_names} failed, so no suite was created; fix the cause and repeat",
-        )
+        problem = f"{solved.unsolved_names} failed" if solved.unsolved_names else never_ran(result)
+        exit_with(INCOMPLETE, f"{problem}, so no suite was created; fix the cause and repeat")
     solved.record()
     printing.emit_result(result, created_report(result, solved.suite.known_file))
 
@@ -174,6 +178,10 @@ def run(suite: str, update: bool, accept_worse: bool, printing: Printing, **cli_
         judged.record(accept_worse=accept_worse)
     if judged.unsolved_names:
         exit_with(INCOMPLETE, f"{judged.unsolved_names} could not be solved")
+    if judged.regression.never_ran:
+        from ..reports.studies.regress import never_ran
+
+        exit_with(INCOMPLETE, never_ran(judged.regression))
 
 
 @regress.command(
@@ -193,7 +201,7 @@ def check(suite: str, printing: Printing, **cli_options: Any) -> None:
     """Solve a suite and fail on a regression.
 
     Exits with 1 if a result is worse or contradicts a bound, if an instance is missing, changed or new, if a
-    recorded scheduler fails or is not run, or if a run is slower than --max-ratio allows.
+    scheduler fails or is not run as recorded, or if a run is slower than --max-ratio allows.
     """
     from ..reports.studies.regress import failures
 
@@ -209,7 +217,7 @@ def _judge_suite(suite: str, cli_options: dict[str, Any]) -> JudgedSuite:
 
     reject_time_limit_without_shrink(cli_options)
     # Here --scheduler-timeout is valid without --scheduler: it applies to the scheduler that the suite names.
-    scheduler = None if cli_options["scheduler"] is None else scheduler_of(cli_options)
+    scheduler = scheduler_of(cli_options, "scheduler_timeout")
     timeout = cli_options["scheduler_timeout"] if was_given("scheduler_timeout") else None
     with observed(announce=status) as progress:
         return run_suite(suite, {**cli_options, "timeout_override": timeout}, scheduler, progress)

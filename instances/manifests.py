@@ -4,6 +4,8 @@ Objects are processed as the API server would on admission: types and rules are 
 in, priorities are resolved, and missing budget statuses are computed.
 """
 
+import os
+import zlib
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -28,13 +30,14 @@ from ..models.lifecycle.pod_factory import with_new_pods
 from ..models.memory import bulk_allocation
 from ..models.notes import Unmodelled
 from ..models.progress import ProgressListener, ignore_progress
-from ..models.snapshot import OBJECT_FIELDS, Snapshot
+from ..models.snapshot import OBJECT_FIELDS, Documents, Snapshot
 from .autoscalers import apply_minimums
 from .completeness import input_gaps, was_listed
 from .expand import expand_controllers, missing_claim_notes, owners_among, unexpanded_gaps
 from .gangs.translate import translated
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects, first_few
+from .written import with_documents
 
 
 def load_snapshot(
@@ -77,6 +80,7 @@ def load_snapshot(
         expand=expand,
         feature_gates=feature_gates,
         listener=listener,
+        documents=Documents(paths=tuple(map(os.path.abspath, paths))),
     )
 
 
@@ -90,22 +94,29 @@ def parse_snapshot(
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
+    documents: Documents | None = None,
 ) -> Snapshot:
     """Read a snapshot from (file name, content) pairs; otherwise as `load_snapshot`.
 
     `extra_objects` are raw objects in addition to those of the files; their errors name `name`. With
-    `allow_empty`, files without any manifest are no error.
+    `allow_empty`, files without any manifest are no error. `documents` says where the contents can be read
+    again.
     """
     objects = Objects(listener)
     with bulk_allocation():
-        empty = not sum(objects.add_file(file, content) for file, content in contents)
+        empty, checksum = True, 0
+        for file, content in contents:
+            empty &= not objects.add_file(file, content)
+            checksum = zlib.crc32(content, checksum)
+        content = b""  # free the last file
         for number, raw in enumerate(extra_objects):
             objects.add(name, raw, f"items[{number}]")
         if empty and not allow_empty:
             problem = "holds no manifest" if objects.skipped else "is empty"
             message = f"{problem}; expected Kubernetes objects, such as `kubectl get -o json` prints"
             raise InputError(name, "", "", message)
-        return _assemble(objects, name, now, expand, feature_gates)
+        snapshot = _assemble(objects, name, now, expand, feature_gates)
+    return with_documents(snapshot, documents, checksum) if documents else snapshot
 
 
 def snapshot_of(

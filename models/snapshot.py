@@ -52,6 +52,19 @@ from .kubernetes.storage import (
 from .quota_tree import Quota
 
 
+@dataclass(frozen=True, eq=False)
+class Documents:
+    """Where a snapshot's manifests can be read again (`instances.written`): at `paths`, or in `contents`.
+
+    `checksum` is the CRC-32 of the contents, and `loaded` the snapshot before any change.
+    """
+
+    paths: tuple[str, ...] = ()
+    contents: tuple[tuple[str, bytes], ...] = ()
+    checksum: int = 0
+    loaded: Snapshot | None = None
+
+
 @dataclass(frozen=True, kw_only=True)
 class Snapshot:
     """All objects of one input, each tuple in input order.
@@ -103,6 +116,8 @@ class Snapshot:
         Whether the tiers of `kubestow.tier` are left out, as by planners that have their own objective.
     original_templates : mapping
         By kind and key, the template that a workload had before `what-if` edited it.
+    documents : Documents or None
+        Its source, if that is a set of files.
     """
 
     name: str
@@ -128,6 +143,7 @@ class Snapshot:
     ignores_quotas: bool = False
     ignores_custom_tiers: bool = False
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
+    documents: Documents | None = field(default=None, compare=False, repr=False)
 
     nodes: tuple[Node, ...] = ()
     pods: tuple[Pod, ...] = ()

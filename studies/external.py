@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 import shlex
 import sys
 import time
@@ -41,7 +42,9 @@ SchedulerFunction = Callable[[Snapshot], Any]
 """Returns a mapping from pod to node, or to None for a victim, or a `Solution`."""
 PYTHON_PREFIX: Final = "python:"  # the prefix of a scheduler that is a Python function
 BINARY_PREFIX: Final = "binary:"  # the prefix of a command that is built on kube-scheduler
+PROGRAM_PREFIX: Final = "program:"  # the prefix of any other command that reads KUBECONFIG
 BINARY_REPEATS: Final = 5
+QUIET_PERIOD: Final = 5.0
 _UPSTREAM_BINARY: Final = "kube-scheduler"
 _GREEDY_ONLY: Final = ("score plugin", "placement plugin")
 
@@ -51,8 +54,9 @@ class ExternalScheduler:
     """A user's scheduler: a command, or a Python function that is pickled or named `MODULE:FUNCTION`.
 
     If it has `extensions` instead, it is greedy with those. It runs in `folder` if that exists on the worker.
-    A command that `is_binary` is built on kube-scheduler, and gets a control plane. `repeats` is the number
-    of runs on each round, if the user has set it.
+    A command that `is_binary` gets a control plane; it is built on kube-scheduler, unless it has a
+    `quiet_period`. Its pods get the `scheduler_name`, or else have their own `renamed`. `repeats` is the
+    number of runs on each round, if the user has set it.
     """
 
     name: str
@@ -63,6 +67,9 @@ class ExternalScheduler:
     extensions: tuple[bytes | str, ...] = ()
     is_binary: bool = False
     repeats: int | None = None
+    quiet_period: float | None = None
+    scheduler_name: str = ""
+    renamed: tuple[tuple[str, str], ...] = ()
 
     @classmethod
     def of(
@@ -72,7 +79,7 @@ class ExternalScheduler:
         name: str = "given",
         folder: str = ".",
     ) -> ExternalScheduler:
-        """Read a command line, its arguments, `binary:COMMAND`, `python:MODULE:FUNCTION`, or a callable."""
+        """Read a command line or its arguments, with or without a prefix, or a callable."""
         if not isinstance(timeout, int | float) or not timeout > 0:
             raise KubestowError(f"scheduler timeout: must be a positive number of seconds, not {timeout!r}")
         folder = os.path.abspath(folder)
@@ -84,16 +91,33 @@ class ExternalScheduler:
             command = tuple(shlex.split(scheduler) if isinstance(scheduler, str) else map(str, scheduler))
         except (TypeError, ValueError) as error:
             raise KubestowError(f"scheduler: {scheduler!r} is not a command: {error}") from None
-        is_binary = bool(command) and command[0].startswith(BINARY_PREFIX)
-        if is_binary:
-            command = (*filter(None, [command[0].removeprefix(BINARY_PREFIX)]), *command[1:])
+        prefix = next(
+            (p for p in (BINARY_PREFIX, PROGRAM_PREFIX) if command and command[0].startswith(p)), ""
+        )
+        if prefix:
+            command = (*filter(None, [command[0].removeprefix(prefix)]), *command[1:])
         if any("\0" in argument for argument in command):
             raise KubestowError(f"scheduler: {scheduler!r} is not a command: it has a null character")
         if not command:
             raise KubestowError("scheduler: the command is empty; name a program")
         # As a plain command, kube-scheduler would connect to the cluster that its configuration names.
-        is_binary = is_binary or os.path.basename(command[0]) == _UPSTREAM_BINARY
-        return cls(name, timeout, folder, command, is_binary=is_binary)
+        is_binary = bool(prefix) or os.path.basename(command[0]) == _UPSTREAM_BINARY
+        quiet_period = QUIET_PERIOD if prefix == PROGRAM_PREFIX else None
+        return cls(name, timeout, folder, command, is_binary=is_binary, quiet_period=quiet_period)
+
+    def with_settings(self, quiet_period: float | None, scheduler_name: str | None) -> ExternalScheduler:
+        """Return it with the settings that are given; raise KubestowError if one does not apply to it."""
+        if quiet_period and self.quiet_period is None:
+            raise KubestowError(f"scheduler {self.name}: only a program:COMMAND has a quiet period")
+        if scheduler_name and not self.is_binary:
+            raise KubestowError(f"scheduler {self.name}: only a binary or program has a scheduler name")
+        if scheduler_name and not re.fullmatch(r"[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?", scheduler_name):
+            raise KubestowError(f"scheduler {self.name}: the scheduler name must be a DNS subdomain")
+        return replace(
+            self,
+            quiet_period=quiet_period or self.quiet_period,
+            scheduler_name=scheduler_name or self.scheduler_name,
+        )
 
     @classmethod
     def of_entry(cls, entry: OwnScheduler, code: UserCode, timeout: float) -> ExternalScheduler:
@@ -108,13 +132,18 @@ class ExternalScheduler:
             scheduler = cls(entry.name, timeout, folder, extensions=extensions)
         else:
             function = code.supplied.get(entry.python) or PYTHON_PREFIX + entry.python
-            scheduler = cls.of(entry.command or entry.binary or function, timeout, entry.name, folder)
-        return replace(scheduler, is_binary=scheduler.is_binary or bool(entry.binary), repeats=entry.repeats)
+            command = entry.command or entry.binary or entry.program
+            scheduler = cls.of(command or function, timeout, entry.name, folder)
+        if entry.binary or entry.program:
+            quiet_period = QUIET_PERIOD if entry.program else scheduler.quiet_period
+            scheduler = replace(scheduler, is_binary=True, quiet_period=quiet_period)
+        scheduler = scheduler.with_settings(entry.quiet_period, entry.scheduler_name)
+        return replace(scheduler, repeats=entry.repeats)
 
     def require_programs(self) -> None:
         """Raise KubestowError if a binary, its configuration or a server is missing on this machine."""
         if self.is_binary:
-            Binary.of(self.command, self.folder)
+            Binary.of(self.command, self.folder, self.quiet_period)
 
     def runs_per_round(self, of_binary: int = BINARY_REPEATS) -> int:
         """Return how often it runs on a round. A binary breaks ties at random, so it is repeated."""
@@ -160,8 +189,10 @@ class ExternalScheduler:
             return self.call(partial(_decide, source, snapshot))
         if self.is_binary:
             with self._attributed():
-                binary = Binary.of(self.command, self.folder)
-                return place(binary, snapshot, source, self.timeout, self._working_folder)
+                binary = Binary.of(self.command, self.folder, self.quiet_period)
+                names = {pod.spec.scheduler_name for pod in snapshot.pods} if self.scheduler_name else ()
+                renamed = dict(self.renamed) | dict.fromkeys(names, self.scheduler_name)
+                return place(binary, snapshot, source, self.timeout, self._working_folder, renamed)
         output, seconds = self._output_of(snapshot_json(snapshot))
         return parse_placements(snapshot, source, [(source, output)]), seconds
 
@@ -190,7 +221,9 @@ class ExternalScheduler:
         try:
             yield
         except ProgramFailure as error:
-            raise KubestowError(f"scheduler {self.name}: {error}") from None
+            failure = ProgramFailure(f"scheduler {self.name}: {error}")
+            failure.log = error.log
+            raise failure from None
         except OSError as error:
             raise KubestowError(f"scheduler {self.name}: cannot be started: {error}") from None
 

@@ -23,7 +23,7 @@ from ..instances.writing import snapshot_json
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import attributed
 from ..models.kubernetes.features import FeatureGates
-from ..models.snapshot import Snapshot
+from ..models.snapshot import Documents, Snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -131,7 +131,11 @@ class Files:
     def load(self, name: str, gates: FeatureGates) -> tuple[Snapshot, str]:
         """Read and parse the manifests."""
         contents = self.contents or tuple(read_files([self.path]))
-        return parse_snapshot(contents, name=name, feature_gates=gates), digest_of(contents)
+        paths = () if self.contents else (str(Path(self.path).absolute()),)
+        documents = Documents(paths, self.contents)
+        return parse_snapshot(contents, name=name, feature_gates=gates, documents=documents), digest_of(
+            contents
+        )
 
 
 @dataclass(frozen=True)

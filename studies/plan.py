@@ -212,7 +212,8 @@ def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied) -> Ext
 
 def _identifying(settings: OwnScheduler, *excluded: str) -> dict[str, Any]:
     """Return a scheduler's settings. Later fields count only if they are set, so that ids stay valid."""
-    unset = {name for name in ("binary", "folder", "repeats") if name not in settings.model_fields_set}
+    later = {"binary", "folder", "repeats", "program", "quiet_period", "scheduler_name"}
+    unset = later - settings.model_fields_set
     return settings.model_dump(exclude={*unset, *excluded})
 
 

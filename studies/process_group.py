@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -29,14 +30,20 @@ command -p rm -rf -- "$2" || { command -p sleep 1; command -p rm -rf -- "$2"; }
 """
 """Waits for the end of its input, which comes when this process ends, and then cleans up."""
 
-_LOG_TAIL_BYTES: Final = 1 << 15
+_LOG_PART_BYTES: Final = 1 << 19
+_CRASH: Final = re.compile(
+    rb"^(?:panic: |fatal error: |SIG[A-Z]+: |F\d{4} [\d:.]+ |thread '.*panicked at ).*"
+)
+"""The first line of a crash in Go, of klog's Fatal, and of a panic in Rust. Stack frames follow it."""
 _MAX_OUTPUT_BYTES: Final = 1 << 30
 _MAX_INTERVAL: Final = 0.25
 _MAX_QUOTED_CHARACTERS: Final = 400
 
 
 class ProgramFailure(KubestowError):
-    """A program ended too early, or not in time."""
+    """A program ended too early, or not in time. `log` is its output, if it had any."""
+
+    log = b""
 
 
 class Child(Protocol):
@@ -152,7 +159,9 @@ class ProcessGroup:
                 # A costly condition must leave the process most of the time.
                 time.sleep(min(max(interval, 2 * (time.monotonic() - before)), _MAX_INTERVAL))
                 continue
-            raise ProgramFailure(": ".join(filter(None, [problem, self.last_line(log)])))
+            failure = ProgramFailure(": ".join(filter(None, [problem, self.last_line(log)])))
+            failure.log = self.excerpt(log)
+            raise failure
 
     def size_of(self, name: str) -> int:
         """Return the bytes in a file of the folder, which need not exist."""
@@ -162,12 +171,23 @@ class ProcessGroup:
             return 0
 
     def last_line(self, log: str = "log") -> str:
-        """Return the last line of a log, or the message of a Go program's panic."""
+        """Return the first line of a crash in a log, or else its last line."""
         with (self.folder / log).open("rb") as file:
-            file.seek(max(0, self.size_of(log) - _LOG_TAIL_BYTES))
-            lines = file.read().decode(errors="replace").strip().splitlines() or [""]
-        line = next((line for line in lines if line.startswith("panic: ")), lines[-1])
-        return line[-_MAX_QUOTED_CHARACTERS:]
+            lines = iter(lambda: file.readline(_LOG_PART_BYTES), b"")
+            if crash := next(filter(None, map(_CRASH.match, lines)), None):
+                return crash[0].decode(errors="replace").strip()[:_MAX_QUOTED_CHARACTERS]
+        last = self.excerpt(log).decode(errors="replace").strip().splitlines() or [""]
+        return last[-1][-_MAX_QUOTED_CHARACTERS:]
+
+    def excerpt(self, log: str = "log") -> bytes:
+        """Return a log; of a long one, the start and the end."""
+        omitted = self.size_of(log) - 2 * _LOG_PART_BYTES
+        with (self.folder / log).open("rb") as file:
+            if omitted <= 0:
+                return file.read(2 * _LOG_PART_BYTES)
+            start = file.read(_LOG_PART_BYTES)
+            file.seek(omitted, os.SEEK_CUR)
+            return b"%b\n[%d bytes omitted]\n%b" % (start, omitted, file.read(_LOG_PART_BYTES))
 
     def close(self) -> None:
         """End the processes and remove the folder."""

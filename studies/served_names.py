@@ -6,7 +6,7 @@ schedulers get that pod, so that they are compared on the same round.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from .control_plane.binary import DEFAULT_PROFILE, profile_names_in
@@ -17,12 +17,16 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .external import ExternalScheduler
 
+ANY_NAME: Final = "*"
+"""Stands for the names of a program, which only the program knows."""
+
 
 def served_names(schedulers: Iterable[ExternalScheduler]) -> tuple[str, ...]:
     """Return the names of the binaries' own profiles."""
-    names = {
-        name for each in schedulers if each.is_binary for name in profile_names_in(each.command, each.folder)
-    }
+    names: set[str] = set()
+    for each in schedulers:
+        if each.is_binary:
+            names.update([ANY_NAME] if each.quiet_period else profile_names_in(each.command, each.folder))
     return tuple(sorted(names - {DEFAULT_PROFILE}))
 
 
@@ -35,4 +39,5 @@ def missing_profiles(snapshot: Snapshot, names: Collection[str]) -> dict[str, st
     ]
     used = {pod.spec.scheduler_name for pod in snapshot.pods if not pod.is_terminal}
     target = DEFAULT_PROFILE if DEFAULT_PROFILE in known else known[0]
-    return dict.fromkeys(sorted(used.intersection(names).difference(known)), target)
+    served = used if ANY_NAME in names else used.intersection(names)
+    return dict.fromkeys(sorted(served.difference(known)), target)

@@ -897,3 +897,61 @@ instances:
   expect:
     greedy: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
     optimal: {scheduled: 0, evictions: 0, violations: 0, fallbacks: 0}
+- name: filters-node-rules
+  title: "Four pods, each kept out by one filter"
+  story: >-
+    One pod needs a host port that is taken, one must avoid its own replica, one selects a cordoned
+    node, and one a tainted node. A scheduler that has lost one of these filters places that pod.
+  source: "written for kubestow; the rules are those of kube-scheduler's default filters"
+  greedy: >-
+    places only the web pod, which has no constraint.
+  optimal: >-
+    the same.
+  needs: []
+  expect:
+    greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
+    optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
+- name: filters-volumes
+  title: "Four pods, each kept out by its volume"
+  story: >-
+    The only node is in zone a, and has attached the one disk that it may. One pod needs a second disk,
+    one a ReadWriteOncePod claim that is in use, and two need volumes in zone b, by label and by node
+    affinity.
+  source: "written for kubestow; the rules are those of kube-scheduler's volume filters"
+  greedy: >-
+    places only the web pod, whose file share any node can mount.
+  optimal: >-
+    the same.
+  needs: [PersistentVolumeClaim]
+  expect:
+    greedy: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
+    optimal: {scheduled: 1, evictions: 0, violations: 0, fallbacks: 0}
+- name: scores-soft-rules
+  title: "Soft constraints against the emptiest node"
+  story: >-
+    The emptiest node has a PreferNoSchedule taint, and the next one is in the same zone. Three replicas
+    prefer to spread over the zones, one pod prefers an SSD, and one the node of its cache.
+  source: "written for kubestow; the rules are those of kube-scheduler's default scores"
+  greedy: >-
+    places all six pods and meets every soft constraint, because those scores outweigh free resources.
+  optimal: >-
+    the same.
+  needs: []
+  expect:
+    greedy: {scheduled: 6, evictions: 0, violations: 0, fallbacks: 0}
+    optimal: {scheduled: 6, evictions: 0, violations: 0, fallbacks: 0}
+- name: scores-leave-capacity
+  title: "Three scores that each leave capacity for a database"
+  story: >-
+    Each of three pools has two nodes, a flexible pod, and then a database that needs most of the node
+    with the SSD. One score keeps the flexible pod off that node: free resources, their balance, or a
+    cached image.
+  source: "written for kubestow; the rules are those of kube-scheduler's default scores"
+  greedy: >-
+    places all six pods. Without one of the three scores, a database would stay pending.
+  optimal: >-
+    the same.
+  needs: []
+  expect:
+    greedy: {scheduled: 6, evictions: 0, violations: 0, fallbacks: 0}
+    optimal: {scheduled: 6, evictions: 0, violations: 0, fallbacks: 0}

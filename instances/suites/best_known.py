@@ -6,8 +6,15 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ...models.inputs.study_file import MAX_REPEATS
-from ...models.inputs.suite import PLAN_SUFFIX, KnownInstance, KnownPlan, KnownTier, violates_bound
+from ...models.inputs.suite import (
+    MAX_RUNS,
+    PLAN_SUFFIX,
+    SKIP_SUFFIX,
+    KnownInstance,
+    KnownPlan,
+    KnownTier,
+    violates_bound,
+)
 from ...models.tiers import sense_of
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
@@ -53,7 +60,12 @@ def _instance(section: Section, fields: Mapping[str, Any]) -> KnownInstance:
         for name in tiers
         if name + PLAN_SUFFIX in fields
     }
-    result = KnownInstance(input=section.text("input"), rules=section.text("rules"), tiers=tiers, plans=plans)
+    skipped = {
+        key.removesuffix(SKIP_SUFFIX): section.text(key) for key in fields if key.endswith(SKIP_SUFFIX)
+    }
+    result = KnownInstance(
+        input=section.text("input"), rules=section.text("rules"), tiers=tiers, plans=plans, skipped=skipped
+    )
     section.close()
     return result
 
@@ -62,8 +74,8 @@ def _plan(section: Section, n_tiers: int) -> KnownPlan:
     def runs(value: Any) -> tuple[tuple[float, ...], ...]:
         if not isinstance(value, list) or any(not isinstance(r, list) or len(r) != n_tiers for r in value):
             raise ValueError(f"must list {n_tiers} values for each run, one for each tier")
-        if len(value) > MAX_REPEATS:
-            raise ValueError(f"must have at most {MAX_REPEATS} runs")
+        if len(value) > MAX_RUNS:
+            raise ValueError(f"must have at most {MAX_RUNS} runs")
         return tuple(tuple(map(_number, run)) for run in value)
 
     plan = KnownPlan(
@@ -71,6 +83,7 @@ def _plan(section: Section, n_tiers: int) -> KnownPlan:
         evicted=tuple(section.texts("evicted")),
         exposed=tuple(section.texts("exposed")),
         runs=section.parsed("runs", runs, runs([])),
+        renamed=section.strings("renamed") if section.has("renamed") else None,
     )
     section.close()
     return plan

@@ -13,6 +13,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/ask-0": "n-1"}
+      evicted: ["shop/trio-0"]
     optimal:
     - {tier: "scheduled[priority=10]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=10]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -28,6 +35,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -39,6 +52,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -50,6 +69,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -63,6 +88,12 @@ instances:
     - {tier: "fallback", sense: min, value: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-3": "a-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -78,6 +109,12 @@ instances:
     - {tier: "fallback", sense: min, value: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/gallery-1": "a-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -94,6 +131,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-1": "b-1"}
+      evicted: ["shop/balloon-1"]
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -110,6 +154,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -125,6 +175,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-1": "b-2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -140,6 +196,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -155,6 +217,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-1": "b-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -170,6 +238,12 @@ instances:
     - {tier: "fallback", sense: min, value: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-1": "a-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -185,6 +259,12 @@ instances:
     - {tier: "fallback", sense: min, value: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/solver-1": "a-2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -200,12 +280,60 @@ instances:
     - {tier: "fallback", sense: min, value: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mart-1": "a-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "fallback", sense: min, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.1.0"}
+  "filters-node-rules":
+    input: sha256:c2464a7e7a79ead3ca98e4bf327843fc4cb059c77680c03abab37c84e1be132a
+    rules: "kube-scheduler 1.36"
+    greedy:
+    - {tier: "scheduled[priority=0]", sense: max, value: 1, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/web": "general"}
+    optimal:
+    - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.4.0"}
+  "filters-volumes":
+    input: sha256:0028b96d87cb6b0a348b98b2f227bbb37d3768a760f5ce1e9d1779621494f276
+    rules: "kube-scheduler 1.36"
+    greedy:
+    - {tier: "scheduled[priority=0]", sense: max, value: 1, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/web": "n-a"}
+    optimal:
+    - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.4.0"}
   "group-evicted-whole":
     input: sha256:37a9eef4a7eb97f175a120019cc82e89fbce93fb94dd26e9e32f2c4309d18037
     rules: "kube-scheduler 1.36"
@@ -216,6 +344,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/checkout-0": "w-3"}
+      evicted: ["shop/train-2"]
     optimal:
     - {tier: "scheduled[priority=1000]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=1000]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -237,6 +372,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"kube-system/names-0": "n-2"}
+      evicted: ["shop/vault-1"]
     optimal:
     - {tier: "scheduled[priority=2000000000]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=2000000000]", sense: min, value: 1, bound: 1, by: "0.1.0"}
@@ -258,6 +400,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/ask-0": "n-1"}
+      evicted: ["shop/vault-1"]
     optimal:
     - {tier: "scheduled[priority=1000]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=1000]", sense: min, value: 1, bound: 1, by: "0.1.0"}
@@ -275,6 +424,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -292,6 +447,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/ask-0": "n-2"}
+      evicted: ["shop/batch-0"]
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 1, bound: 1, by: "0.1.0"}
@@ -309,6 +471,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/ask-0": "n-1"}
+      evicted: ["shop/vault-1"]
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -326,6 +495,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -344,6 +519,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/report": "w-2"}
+      evicted: ["shop/worker-5"]
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 2, bound: 2, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -362,6 +544,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -379,6 +567,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/ask-0": "n-1"}
+      evicted: ["shop/vault-1"]
     optimal:
     - {tier: "scheduled[priority=500]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=500]", sense: min, value: 1, bound: 1, by: "0.1.0"}
@@ -395,6 +590,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/indexer": "disk-2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -410,6 +611,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -425,6 +632,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -440,6 +653,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/draw": "dev-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -455,6 +674,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.2.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.2.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.2.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.2.0"}
@@ -470,6 +695,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/kiosk-6": "n-4", "shop/kiosk-7": "n-5", "shop/kiosk-8": "n-4", "shop/kiosk-9": "n-5"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 4, bound: 4, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -485,6 +716,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/kiosk-0": "n-1", "shop/kiosk-1": "n-2", "shop/kiosk-2": "n-3", "shop/kiosk-3": "n-1", "shop/kiosk-4": "n-2", "shop/kiosk-5": "n-3"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -500,6 +737,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -515,6 +758,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -530,6 +779,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/web-3": "large-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -548,6 +803,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=100]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=100]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -566,6 +827,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.2.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.2.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"ml/tune-0": "a1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 1, bound: 1, by: "0.2.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.2.0"}
@@ -581,6 +848,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/train-0": "r1-1", "shop/train-1": "r1-1", "shop/train-2": "r1-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 4, bound: 4, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -596,6 +869,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 2, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/crawl-0": "r1-1", "shop/crawl-1": "r1-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 2, bound: 2, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -611,6 +890,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 3, bound: 3, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -626,6 +911,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/pair-0": "f2-1", "shop/pair-1": "f2-2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 2, bound: 2, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -641,6 +932,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/tune-0": "f2-1", "shop/tune-1": "f2-2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 4, bound: 4, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -656,6 +953,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/mesh-0": "r2-1", "shop/mesh-1": "r2-1", "shop/mesh-2": "r2-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 3, bound: 3, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -671,6 +974,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/notebook": "r2-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 5, bound: 5, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -686,6 +995,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/twin-0-0": "r1-1", "shop/twin-0-1": "r1-1", "shop/twin-0-2": "r1-1", "shop/twin-1-0": "r2-1", "shop/twin-1-1": "r2-1", "shop/twin-1-2": "r2-1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -701,6 +1016,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -714,10 +1035,58 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.1.0"}
+  "scores-leave-capacity":
+    input: sha256:dd265317c2aebedb3f2b49e829d8d07cce0eb35a76b19121b4def368856ac51f
+    rules: "kube-scheduler 1.36"
+    greedy:
+    - {tier: "scheduled[priority=0]", sense: max, value: 6, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/batch": "batch-even", "shop/batch-db": "batch-ssd", "shop/ml-db": "ml-ssd", "shop/model": "ml-warm", "shop/web": "web-large", "shop/web-db": "web-ssd"}
+    optimal:
+    - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.4.0"}
+  "scores-soft-rules":
+    input: sha256:b7615709b5535aae2bd123375e67743f6806bccf25bf8372701b7fd5fde05385
+    rules: "kube-scheduler 1.36"
+    greedy:
+    - {tier: "scheduled[priority=0]", sense: max, value: 6, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/api": "small-c", "shop/billing": "large-a", "shop/search": "small-b", "shop/web-0": "large-a", "shop/web-1": "small-b", "shop/web-2": "small-c"}
+    optimal:
+    - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.4.0"}
+    - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "fallback", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "firstAvailable", sense: min, value: 0, bound: 0, by: "0.4.0"}
+    - {tier: "desiredCount", sense: min, value: 0, bound: 0, by: "0.4.0"}
   "suggest-cordon":
     input: sha256:87bf9fd12929588fe8188f2db63ed64b67990c48eefd923e89f64403dff1c0d2
     rules: "kube-scheduler 1.36"
@@ -727,6 +1096,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.2.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.2.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.2.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.2.0"}
@@ -742,6 +1117,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/second-0": "n1", "shop/second-1": "n1", "shop/third-0": "n1", "shop/third-1": "n1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 4, bound: 4, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -757,6 +1138,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=100]", sense: max, value: 6, bound: 6, by: "0.1.0"}
     - {tier: "violations[priority=100]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -772,6 +1159,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 10, bound: 10, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -788,6 +1181,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/launcher-0": "n1", "shop/workers-0": "n2", "shop/workers-1": "n2", "shop/workers-2": "n1", "shop/workers-3": "n2"}
+      evicted: ["shop/batch-a-0", "shop/batch-b-0"]
     optimal:
     - {tier: "scheduled[priority=100]", sense: max, value: 5, bound: 5, by: "0.1.0"}
     - {tier: "violations[priority=100]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -804,6 +1204,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 3, bound: 3, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -819,6 +1225,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -834,6 +1246,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/loaders-0": "n1", "shop/loaders-1": "n2", "shop/loaders-2": "n1"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 6, bound: 6, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -849,6 +1267,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/left-0": "b1", "shop/left-1": "b1", "shop/left-2": "b1", "shop/left-3": "b1", "shop/right-0": "b2", "shop/right-1": "b2", "shop/right-2": "b2", "shop/right-3": "b2"}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 8, bound: 8, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -865,6 +1289,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/report": "b-1"}
+      evicted: ["shop/crunch-1"]
     optimal:
     - {tier: "scheduled[priority=50]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=50]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -881,6 +1312,12 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {}
     optimal:
     - {tier: "scheduled[priority=0]", sense: max, value: 0, bound: 0, by: "0.1.0"}
     - {tier: "violations[priority=0]", sense: min, value: 0, bound: 0, by: "0.1.0"}
@@ -903,6 +1340,13 @@ instances:
     - {tier: "fallback", sense: min, value: 0, by: "0.1.0"}
     - {tier: "firstAvailable", sense: min, value: 0, by: "0.1.0"}
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
+    - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
+    greedy/plan:
+      nodes: {"shop/gateway": "c-1", "shop/ledger": "c-2", "shop/web-0": "a-2", "shop/web-1": "b-2", "shop/web-2": "c-1", "shop/web-3": "a-1", "shop/web-4": "b-1"}
+      evicted: ["shop/batch-0", "shop/batch-1", "shop/batch-2"]
     optimal:
     - {tier: "scheduled[priority=1000]", sense: max, value: 1, bound: 1, by: "0.1.0"}
     - {tier: "violations[priority=1000]", sense: min, value: 0, bound: 0, by: "0.1.0"}

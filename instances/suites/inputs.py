@@ -11,6 +11,7 @@ from ...models.errors import KubestowError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
 from ...models.progress import ProgressListener, ignore_progress
+from ...models.snapshot import Documents
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
 
@@ -28,7 +29,11 @@ def load_round(
     try:
         contents = list(read_files([instance.source], listener))
         snapshot = parse_snapshot(
-            contents, name=instance.name, feature_gates=FeatureGates.parse(instance.gates), listener=listener
+            contents,
+            name=instance.name,
+            feature_gates=FeatureGates.parse(instance.gates),
+            listener=listener,
+            documents=Documents(paths=(str(Path(instance.source).absolute()),)),
         )
     except KubestowError as error:
         missing = not Path(instance.source).exists()

@@ -1,7 +1,7 @@
 """The placements that an external scheduler chose, with pods and nodes given by name."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 
@@ -21,6 +21,10 @@ class Placements:
         Whether the source is a dump, in which a pod may be gone without having been preempted.
     allocations : tuple of dict
         Devices of ResourceClaims, as in `Plan.allocations`.
+    reasons : mapping
+        The scheduler's own message on each pod that it left pending.
+    log : bytes
+        The scheduler's output.
     """
 
     source: str
@@ -29,3 +33,5 @@ class Placements:
     observed: bool = False
     allocations: tuple[dict[str, Any], ...] = ()
     notes: tuple[str, ...] = ()
+    reasons: Mapping[str, str] = field(default_factory=dict, compare=False)
+    log: bytes = field(default=b"", compare=False, repr=False)

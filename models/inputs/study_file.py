@@ -278,21 +278,28 @@ class OwnScheduler(StudyPart):
 
     Attributes
     ----------
-    command, python, binary, extensions
-        One of: a command, a function (`MODULE:FUNCTION`), a command that is built on kube-scheduler, or
-        greedy with more extensions.
+    command, python, binary, program, extensions
+        One of: a command, a function (`MODULE:FUNCTION`), a command that is built on kube-scheduler, one that
+        reads KUBECONFIG, or greedy with more extensions.
     folder : str
         Its working directory, relative to the file.
     timeout : float or None
         Seconds for a round; by default a study's time limit, and 60 in a suite.
     repeats : int or None
         Runs on each round, for a scheduler that decides at random.
+    quiet_period : float or None
+        The seconds without a decision after which a `program` is done.
+    scheduler_name : str
+        The `schedulerName` that a `binary` or `program` sees in all pending pods.
     """
 
     name: str = Field(min_length=1)
     command: str | tuple[str, ...] = ""
     python: str = ""
     binary: str | tuple[str, ...] = ""
+    program: str | tuple[str, ...] = ""
+    quiet_period: float | None = Field(default=None, gt=0, lt=1e12)
+    scheduler_name: str = ""
     extensions: Functions = ()
     folder: Path = "."
     timeout: float | None = Field(default=None, gt=0, lt=1e12)
@@ -300,8 +307,8 @@ class OwnScheduler(StudyPart):
 
     @model_validator(mode="after")
     def _check_program_and_name(self) -> Self:
-        if sum(map(bool, (self.command, self.python, self.binary, self.extensions))) != 1:
-            raise ValueError("must have either command or python, or else binary or extensions")
+        if sum(map(bool, (self.command, self.python, self.binary, self.program, self.extensions))) != 1:
+            raise ValueError("must have either command or python, or else binary, program or extensions")
         if self.name in get_args(Scheduler):
             raise ValueError(f"{self.name} is a built-in scheduler; choose another name")
         return self

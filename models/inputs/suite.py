@@ -22,10 +22,22 @@ if TYPE_CHECKING:
     from .study_file import OwnScheduler, Source
 
 EXPOSURE_TIERS: Final = ("exposed[node]", "exposed[zone]")
-"""The last tiers of greedy and users' schedulers: the workloads that one node's or zone's loss takes down."""
+"""The workloads that one node's or zone's loss takes down."""
+
+PREFERENCE_TIERS: Final = ("unmet[preferences]", "unmet[spread]")
+"""The unmet preferred affinities and PreferNoSchedule taints, and the pods beyond a soft maxSkew."""
+
+SUITE_TIERS: Final = (*EXPOSURE_TIERS, *PREFERENCE_TIERS)
+"""The last tiers of greedy and users' schedulers, which only suites have."""
+
+MAX_RUNS: Final = 60
+"""The most runs of a scheduler on a round, including those that settle a doubt."""
 
 PLAN_SUFFIX: Final = "/plan"
 """Follows a scheduler's name in the key of its `KnownPlan`."""
+
+SKIP_SUFFIX: Final = "/skipped"
+"""Follows a scheduler's name in the key of the reason why it was skipped."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -174,12 +186,16 @@ class KnownPlan:
         The victims, and the workloads that count in `EXPOSURE_TIERS`.
     runs : tuple of tuple
         The values of all tiers in each run, best first; empty if there was one run.
+    renamed : mapping or None
+        For a binary, the values of `schedulerName` that were replaced, each with its replacement. Earlier
+        releases gave it every pod, and did not record this.
     """
 
     nodes: Mapping[str, str] = field(default_factory=dict)
     evicted: tuple[str, ...] = ()
     exposed: tuple[str, ...] = ()
     runs: tuple[tuple[float, ...], ...] = ()
+    renamed: Mapping[str, str] | None = None
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -196,12 +212,20 @@ class KnownInstance:
         Scheduler (greedy, optimal) -> its tiers, the most important first.
     plans : mapping
         By scheduler, except for the optimal one. Records of earlier releases have none.
+    skipped : mapping
+        By scheduler, why it was skipped.
     """
 
     input: str
     rules: str
     tiers: Mapping[str, tuple[KnownTier, ...]]
     plans: Mapping[str, KnownPlan] = field(default_factory=dict)
+    skipped: Mapping[str, str] = field(default_factory=dict)
+
+    def allows_skip(self, scheduler: str) -> bool:
+        """Whether a scheduler was recorded as skipped. Earlier releases only omitted its results."""
+        is_earlier = all(tier.name not in PREFERENCE_TIERS for tier in self.tiers["greedy"])
+        return scheduler not in self.tiers and (scheduler in self.skipped or is_earlier)
 
 
 def violates_bound(sense: Sense, value: float, bound: float) -> bool:

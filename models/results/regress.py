@@ -12,7 +12,7 @@ from ..plan import Sense
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
 Verdict = Literal[
-    "contradiction", "worse", "incomplete", "unchecked", "skipped", "better", "tighter", "equal"
+    "contradiction", "worse", "incomplete", "unchecked", "untested", "skipped", "better", "tighter", "equal"
 ]
 """How a scheduler's objective vector compares with the best-known one.
 
@@ -20,7 +20,8 @@ Verdict = Literal[
   a bound that holds for all plans.
 - `incomplete`: the tiers differ from the stored ones, and the result is no worse in the earlier tiers.
 - `unchecked`: the scheduler has stored results, but was not run.
-- `skipped`: the control plane of a scheduler binary cannot hold the instance.
+- `untested`: a binary cannot run the instance, and was not recorded as skipped.
+- `skipped`: it cannot run the instance, as recorded.
 - `tighter`: the values are equal, and a bound is better.
 """
 
@@ -57,8 +58,13 @@ PodChange = Literal["unscheduled", "evicted", "exposed", "moved", "scheduled", "
 """What has become of a pod. `exposed`: its workload now depends on one node or zone."""
 
 
-class MovedPod(PlanModel):
-    """A pod's node in two plans; null if it is pending or evicted. An `exposed` pod has its `workload`."""
+class MovedPod(SparseModel):
+    """A pod's node in two plans; null if it is pending or evicted.
+
+    An `exposed` pod has its `workload`, and an `unscheduled` one may have the scheduler's `message`.
+    """
+
+    omitted_if_none = ("message",)
 
     pod: str
     priority: int
@@ -66,6 +72,7 @@ class MovedPod(PlanModel):
     before: str | None
     now: str | None
     workload: str | None = None
+    message: str | None = None
 
 
 class JudgedRound(SparseModel):
@@ -73,7 +80,7 @@ class JudgedRound(SparseModel):
 
     `first_difference` is the first tier that differs; `contradictions` are messages. A worse result has the
     `pods` that differ from the recorded plan, those that explain the tier first. `runs` is set if the
-    scheduler was repeated, and `reason` if it was skipped.
+    scheduler was repeated, and `reason` if it was skipped, or if a loss is still in doubt.
     """
 
     omitted_if_none = ("pods", "runs", "reason")
@@ -128,6 +135,14 @@ class JudgedInstance(PlanModel):
         return self.state == "compared" and all(round_.verdict in HOLDS for round_ in self.rounds)
 
 
+class SchedulerLog(PlanModel):
+    """The file with the output of a scheduler that failed or got worse on an instance."""
+
+    instance: str
+    scheduler: str
+    file: str
+
+
 class TimedInstance(PlanModel):
     """Median seconds of this version and another, and their ratio.
 
@@ -162,9 +177,12 @@ class Timing(PlanModel):
 
 
 class Regression(DocumentModel):
-    """A suite's results, compared with its best-known values."""
+    """A suite's results, compared with its best-known values.
 
-    omitted_if_empty = ("shrunk",)
+    The schedulers in `never_ran` were skipped on every instance.
+    """
+
+    omitted_if_empty = ("shrunk", "never_ran", "logs")
 
     suite: str
     version: str
@@ -172,8 +190,11 @@ class Regression(DocumentModel):
     timing: Timing | None = None
     interrupted: bool = False
     shrunk: tuple[ShrunkCase, ...] = ()
+    never_ran: tuple[str, ...] = ()
+    logs: tuple[SchedulerLog, ...] = ()
 
     @property
     def holds(self) -> bool:
         """Whether the suite passes `regress check`."""
-        return all(item.holds for item in self.instances) and (self.timing is None or self.timing.holds)
+        is_fast = self.timing is None or self.timing.holds
+        return all(item.holds for item in self.instances) and is_fast and not self.never_ran

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import yaml
 
-from ...models.inputs.suite import PLAN_SUFFIX
+from ...models.inputs.suite import PLAN_SUFFIX, SKIP_SUFFIX
 from ...models.plan_model import FORMAT_VERSION, versioned
 from .document import as_yaml
 
@@ -62,11 +62,13 @@ def known_text(known: Mapping[str, KnownInstance]) -> str:
             lines += [f"    - {{{_fields(tier)}}}" for tier in tiers]
             if scheduler in item.plans:
                 lines += _plan_lines(scheduler, item.plans[scheduler])
+        lines += [
+            f"    {_key(key + SKIP_SUFFIX)}: {_quoted(why)}" for key, why in sorted(item.skipped.items())
+        ]
     return "\n".join(lines) + "\n"
 
 
 def _plan_lines(scheduler: str, plan: KnownPlan) -> list[str]:
-    nodes = ", ".join(f"{_quoted(pod)}: {_quoted(node)}" for pod, node in sorted(plan.nodes.items()))
     lists = {
         "evicted": [*map(_quoted, plan.evicted)],
         "exposed": [*map(_quoted, plan.exposed)],
@@ -74,9 +76,14 @@ def _plan_lines(scheduler: str, plan: KnownPlan) -> list[str]:
     }
     return [
         f"    {_key(scheduler + PLAN_SUFFIX)}:",
-        f"      nodes: {{{nodes}}}",
+        f"      nodes: {_flow_map(plan.nodes)}",
+        *([] if plan.renamed is None else [f"      renamed: {_flow_map(plan.renamed)}"]),
         *(f"      {name}: [{', '.join(items)}]" for name, items in lists.items() if items),
     ]
+
+
+def _flow_map(values: Mapping[str, str]) -> str:
+    return "{" + ", ".join(f"{_quoted(key)}: {_quoted(value)}" for key, value in sorted(values.items())) + "}"
 
 
 def _key(name: str) -> str:

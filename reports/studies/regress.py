@@ -36,6 +36,7 @@ _VERDICT_ORDER = (
     "new",
     "incomplete",
     "unchecked",
+    "untested",
     "skipped",
     "better",
     "tighter",
@@ -47,6 +48,7 @@ _VERDICT_LABELS = {
     "missing": "missing",
     "incomplete": "recorded with different tiers",
     "unchecked": "without a run of the recorded scheduler",
+    "untested": "newly skipped",
     "dropped": "no longer in the suite",
     "tighter": "with a tighter bound",
     "equal": "as best known",
@@ -96,6 +98,10 @@ def regress_report(result: Regression, *, wide: bool = False) -> RenderableType:
     parts += _skipped_lines(result)
     for item, round_ in _with_verdict(result, "worse"):
         parts += _changed_pods(item, round_, wide)
+    parts += [
+        Text(f"log: {each.instance}, {each.scheduler}: {each.file}", overflow="ignore", no_wrap=True)
+        for each in result.logs
+    ]
     for case in result.shrunk:
         parts += shrunk_report(case)
     unchecked = {r.scheduler for item in result.instances for r in item.rounds if r.verdict == "unchecked"}
@@ -131,12 +137,30 @@ def _changed_pods(item: JudgedInstance, round_: JudgedRound, wide: bool) -> list
     if decisive and len(pods) > max(_MAX_PODS, len(decisive)) and not wide:
         title += f"; {count(len(pods) - len(decisive), 'other pod')} moved"
         pods = decisive
-    return pod_table(title, pods, ("before", "now"))
+    pods_by_message: dict[str, list[str]] = {}
+    for pod in pods:
+        if pod.message:
+            pods_by_message.setdefault(pod.message, []).append(pod.pod)
+    messages = [
+        Text(f"  {names[0]}{f' and {len(names) - 1} more' if names[1:] else ''}: {message}")
+        for message, names in pods_by_message.items()
+    ]
+    return [*pod_table(title, pods, ("before", "now")), *messages[: None if wide else _MAX_PODS]]
 
 
 def _skipped_lines(result: Regression) -> list[Text]:
-    skipped = _with_verdict(result, "skipped")
-    return [Text(f"skipped: {item.instance}, {each.scheduler}: {each.reason}") for item, each in skipped]
+    labels = {"skipped": "skipped", "untested": _VERDICT_LABELS["untested"]}
+    return [
+        Text(f"{labels.get(each.verdict, 'in doubt')}: {item.instance}, {each.scheduler}: {each.reason}")
+        for item in result.instances
+        for each in item.rounds
+        if each.reason
+    ]
+
+
+def never_ran(result: Regression) -> str:
+    """Name the schedulers that were skipped on every instance."""
+    return f"scheduler {', '.join(result.never_ran)} ran on no instance"
 
 
 def verdict_of(item: JudgedInstance) -> str:
@@ -154,8 +178,12 @@ def conclusion(result: Regression) -> str:
         for verdict in reversed(_VERDICT_ORDER)
         if verdicts[verdict]
     ]
+    n_skipped = sum(any(each.verdict == "skipped" for each in item.rounds) for item in result.instances)
+    n_uncounted = n_skipped - verdicts["skipped"]  # these instances have a worse verdict, or are new
     return (
         f"{count(len(result.instances), 'instance')} of {result.suite}: {', '.join(counts) or 'none'}"
+        f"{f'; {n_uncounted} of them skipped' if n_uncounted else ''}"
+        f"{f'; {never_ran(result)}' if result.never_ran else ''}"
         f"{'; too slow' if result.timing and result.timing.slower else ''}"
         f"{'; interrupted' if result.interrupted else ''}"
     )
@@ -169,6 +197,8 @@ def failures(result: Regression) -> str:
         for verdict in _VERDICT_ORDER
         if verdicts[verdict]
     ]
+    if result.never_ran:
+        counts.append(never_ran(result))
     timing = result.timing
     if timing is not None and timing.slower:
         counts.append(f"time ratio above {timing.max_ratio:g}: {', '.join(timing.slower)}")

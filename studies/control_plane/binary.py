@@ -11,7 +11,7 @@ from ...instances.parsing.files import read_file
 from ...instances.writing import configuration_manifests
 from ...models.errors import InputError, KubestowError
 from .gated_fields import GATED_FIELDS, without_gated_fields
-from .servers import SERVERS, find_program
+from .servers import SERVERS, find_program, gates_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -31,7 +31,7 @@ _UPSTREAM_MAX_BACKOFF: Final = 10
 
 @dataclass(frozen=True)
 class Binary:
-    """A program that is built on kube-scheduler's command.
+    """A scheduler that needs an API server: one that is built on kube-scheduler's command, or any program.
 
     Attributes
     ----------
@@ -41,20 +41,25 @@ class Binary:
         The content of `--config`.
     gates : str
         The value of `--feature-gates`.
+    quiet_period : float or None
+        Set for any other program, whose command stays as it is: the idle seconds that end a run.
     """
 
     command: tuple[str, ...]
     configuration: Manifest | None
     gates: str
+    quiet_period: float | None = None
 
     @classmethod
-    def of(cls, command: Sequence[str], folder: str) -> Binary:
+    def of(cls, command: Sequence[str], folder: str, quiet_period: float | None = None) -> Binary:
         """Read a command line; raise KubestowError if a program is missing, or the configuration invalid."""
         if os.name != "posix":
             raise KubestowError("a scheduler binary requires Linux or macOS")
         program = find_program(command[0], folder)
         for server in SERVERS:
             find_program(server)
+        if quiet_period is not None:
+            return cls((program, *command[1:]), None, "", quiet_period)
         arguments, files = _without_flag(command[1:], "--config")
         arguments, gates = _without_flag(arguments, "--feature-gates")
         configuration = _read_configuration(os.path.join(folder, files[-1])) if files else None
@@ -73,10 +78,16 @@ class Binary:
 
     def gates_for(self, snapshot: Snapshot) -> str:
         """Return the feature gates of the instance, followed by its own."""
-        gates = snapshot.feature_gates
-        values = [f"{name}=false" for name in sorted(gates.off - GATED_FIELDS.keys())]
-        values += [f"{name}=true" for name in sorted(gates.on)]
-        return ",".join(filter(None, [*values, self.gates]))
+        return ",".join(filter(None, [instance_gates(snapshot), self.gates]))
+
+    def server_gates_for(self, snapshot: Snapshot) -> str:
+        """Return the feature gates of the instance, and those of its own that the API server has too."""
+        shared = [
+            value
+            for value in filter(None, self.gates.split(","))
+            if value.partition("=")[0].strip().removeprefix("kube:") in gates_of(find_program(SERVERS[1]))
+        ]
+        return ",".join(filter(None, [instance_gates(snapshot), *shared]))
 
     def command_for(
         self, plane: ControlPlane, port: int, configuration: Path, gates: str, lease: str
@@ -99,6 +110,13 @@ class Binary:
         ]
 
 
+def instance_gates(snapshot: Snapshot) -> str:
+    """Return the value of `--feature-gates` that an instance asks for."""
+    gates = snapshot.feature_gates
+    values = [f"{name}=false" for name in sorted(gates.off - GATED_FIELDS.keys())]
+    return ",".join([*values, *(f"{name}=true" for name in sorted(gates.on))])
+
+
 def connected(configuration: Manifest, plane: ControlPlane) -> Manifest:
     """Return a configuration that talks only to a control plane, and fills its queue before it leads."""
     connection = {"kubeconfig": str(plane.admin_kubeconfig), "qps": 5000, "burst": 5000}
@@ -109,29 +127,24 @@ def connected(configuration: Manifest, plane: ControlPlane) -> Manifest:
     }
 
 
-def environment_for(plane: ControlPlane, folder: Path) -> dict[str, str]:
+def environment_for(kubeconfig: Path, folder: Path) -> dict[str, str]:
     """Return the user's environment, without the ways in which a plugin could find another cluster."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("KUBERNETES_")}
-    return inherited | {"KUBECONFIG": str(plane.admin_kubeconfig), "HOME": str(folder), "TMPDIR": str(folder)}
+    return inherited | {"KUBECONFIG": str(kubeconfig), "HOME": str(folder), "TMPDIR": str(folder)}
 
 
 def profile_names_in(command: Sequence[str], folder: str) -> list[str]:
     """Return the profiles in a command's `--config`; none if only the workers have that file."""
     _, files = _without_flag(command[1:], "--config")
     path = os.path.join(folder, files[-1]) if files else ""
-    return _profile_names(_read_configuration(path)) if os.path.exists(path) else []
+    return profile_names(_read_configuration(path)) if os.path.exists(path) else []
 
 
-def _profile_names(configuration: Manifest) -> list[str]:
+def profile_names(configuration: Manifest) -> list[str]:
+    """Return the values of `schedulerName` that a configuration serves."""
     return [
         str(each.get("schedulerName") or DEFAULT_PROFILE) for each in configuration.get("profiles") or [{}]
     ]
-
-
-def profile_for(configuration: Manifest, name: str) -> str:
-    """Return the profile that takes the pods of a `schedulerName`: that one, the default, or the first."""
-    names = _profile_names(configuration)
-    return next(each for each in (name, DEFAULT_PROFILE, names[0]) if each in names)
 
 
 def max_backoff_seconds(configuration: Manifest) -> float:

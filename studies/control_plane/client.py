@@ -49,12 +49,14 @@ class Client:
             client._connection = connection  # noqa: SLF001
             yield client
 
-    def send(self, method: str, path: str, body: object = None) -> tuple[int, bytes]:
+    def send(
+        self, method: str, path: str, body: object = None, patch: str = "strategic-merge"
+    ) -> tuple[int, bytes]:
         """Return the status code and body of the response; raise ProgramFailure if there is none."""
         if self._connection is None:
             with self.session() as client:
-                return client.send(method, path, body)
-        content_type = "application/strategic-merge-patch+json" if method == "PATCH" else "application/json"
+                return client.send(method, path, body, patch)
+        content_type = f"application/{patch}-patch+json" if method == "PATCH" else "application/json"
         headers = {"Content-Type": content_type}
         if self._token:
             headers["Authorization"] = f"Bearer {self._token}"
@@ -66,9 +68,9 @@ class Client:
             self._connection.close()  # the next request connects again
             raise ProgramFailure(f"the control plane did not answer {method} {path}: {error}") from None
 
-    def call(self, method: str, path: str, body: object = None) -> Manifest:
+    def call(self, method: str, path: str, body: object = None, patch: str = "strategic-merge") -> Manifest:
         """Return the object of a response; raise Refused if it is an error."""
-        status, content = self.send(method, path, body)
+        status, content = self.send(method, path, body, patch)
         if status < 300:
             document: Manifest = orjson.loads(content)
             return document

@@ -1,4 +1,4 @@
-"""Turn a snapshot into the objects that a scheduler reads, in a form that an API server accepts.
+"""Prepare documents for an API server, and rebuild the objects that have none.
 
 A snapshot keeps only what affects scheduling, and admits trimmed manifests (docs/reference/deviations.md).
 The fields that a server requires besides are filled in here, with values that no scheduling rule reads.
@@ -6,35 +6,24 @@ The fields that a server requires besides are filled in here, with values that n
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.lifecycle.owners import stable_uid
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator
 
     from ...models.kubernetes.meta import KubeObject
-    from ...models.kubernetes.pod import Pod
-    from ...models.snapshot import Snapshot
     from .client import Manifest
 
-CLAIM_FIELDS: Final = ("persistent_volume_claims", "persistent_volumes", "resource_claims")
-"""The fields of a snapshot whose objects refer to pods, or to each other, by uid."""
-
-CLUSTER_FIELDS: Final = (
-    *("priority_classes", "nodes", "services", "replica_sets", "stateful_sets", "replication_controllers"),
-    *("pod_disruption_budgets", "storage_classes", "csi_drivers", "csi_nodes", "csi_storage_capacities"),
-    *("volume_attachments", "device_classes", "resource_slices", "device_taint_rules"),
-    *("workloads", "composite_pod_groups", "pod_groups"),
-)
-"""The other fields that a scheduler reads, besides namespaces and pods."""
-
-_EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
 _IMAGE: Final = "registry.invalid/unnamed"  # no kubelet pulls it
 _UNREAD_POD_FIELDS: Final = ("terminationGracePeriodSeconds", "activeDeadlineSeconds")
+_ASSIGNED_METADATA: Final = (
+    *("uid", "resourceVersion", "generation", "managedFields", "selfLink"),
+    *("creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"),
+)
+_ASSIGNED_TO_SERVICE: Final = ("clusterIP", "clusterIPs", "ipFamilies", "healthCheckNodePort")
 
 
 class Skipped(KubestowError):
@@ -48,57 +37,51 @@ def skip_reason(error: BaseException | None) -> str:
     return "" if error is None else str(error)
 
 
-def queued_pods(snapshot: Snapshot) -> list[Pod]:
-    """Return the pods of the round, oldest first; raise Skipped if a job queue decides about one."""
-    profiles = (snapshot.configuration or KubeSchedulerConfiguration()).profiles
-    names = {profile.scheduler_name for profile in profiles}
-    pods = [
-        pod
-        for pod in snapshot.pods
-        if not (pod.spec.node_name or pod.spec.scheduling_gates or pod.is_terminal or pod.is_terminating)
-        if pod.spec.scheduler_name in names
-    ]
-    if queued := next((pod for pod in pods if pod.spec.queueing), None):
-        raise Skipped(f"Pod {queued.key} waits in a job queue, whose controller does not run")
-    return sorted(pods, key=lambda pod: pod.metadata.creation_timestamp or _EARLIEST)
+def without_assigned_fields(manifest: Manifest) -> Manifest:
+    """Remove from a manifest, in place, what a server assigns when it creates the object."""
+    metadata, spec, status = (_map(manifest.get(key)) for key in ("metadata", "spec", "status"))
+    for field in _ASSIGNED_METADATA:
+        metadata.pop(field, None)
+    owners = metadata.get("ownerReferences")
+    for owner in map(_map, owners if isinstance(owners, list) else ()):
+        owner.setdefault("apiVersion", "v1")
+        names = (owner.get("kind"), metadata.get("namespace"), owner.get("name"))
+        owner.setdefault("uid", stable_uid(*(str(name or "") for name in names)))
+    kind = manifest["apiVersion"], manifest["kind"]
+    if kind == ("v1", "Pod"):
+        _unmerge_label_keys(spec)
+        status.pop("qosClass", None)
+        if not spec.get("nodeName"):
+            status.pop("conditions", None)  # a new condition then shows that the pod was tried
+    elif kind == ("v1", "Service") and spec.get("clusterIP") != "None":
+        for field in _ASSIGNED_TO_SERVICE:
+            spec.pop(field, None)
+    elif kind == ("batch/v1", "Job") and "selector" in spec:
+        spec["manualSelector"] = True  # the selector has the uid that another server assigned
+    return manifest
 
 
-def namespace_manifests(snapshot: Snapshot) -> list[Manifest]:
-    """Return the namespaces, including those that only pods name."""
-    labels: dict[str, dict[str, str]] = {pod.namespace: {} for pod in snapshot.pods}
-    labels |= {each.name: dict(each.metadata.labels) for each in snapshot.namespaces}
-    return [
-        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels[name]}}
-        for name in labels
-    ]
+def _map(value: Any) -> Manifest:
+    return value if isinstance(value, dict) else {}
 
 
-def manifests_of(snapshot: Snapshot, fields: Sequence[str]) -> list[Manifest]:
-    """Return the objects in some fields of a snapshot."""
-    items = (item for field in fields for item in getattr(snapshot, field))
-    return [
-        manifest_of(item)
-        for item in items
-        # Each server has these of its own.
-        if not (item.kind == "PriorityClass" and item.name.startswith("system-"))
-        if (item.kind, item.key) != ("Service", "default/kubernetes")
-    ]
+def _unmerge_label_keys(spec: Manifest) -> None:
+    """The server merges these keys into the selector, and refuses those that are merged already."""
+    for term in _with_label_keys([spec.get("affinity"), spec.get("topologySpreadConstraints")]):
+        expressions = _map(term.get("labelSelector")).get("matchExpressions") or ()
+        merged = {each.get("key") for each in map(_map, expressions)}
+        for field in {"matchLabelKeys", "mismatchLabelKeys"} & term.keys():
+            term[field] = [key for key in term[field] or () if key not in merged]
 
 
 def manifest_of(item: KubeObject) -> Manifest:
-    """Return an object as it is sent to the server."""
+    """Rebuild an object from its model."""
     manifest: Manifest = _without_blanks(item.to_manifest())
     if item.api_version.startswith("resource.k8s.io/") and item.kind != "DeviceTaintRule":
         manifest["apiVersion"] = "resource.k8s.io/v1"  # the model has that version's layout
-    metadata = manifest["metadata"]
-    for field in ("uid", "generation", "creationTimestamp", "deletionTimestamp"):
-        metadata.pop(field, None)
-    for owner in metadata.get("ownerReferences", ()):
-        owner.setdefault("apiVersion", "v1")
-        owner.setdefault("uid", stable_uid(owner.get("kind", ""), item.namespace, owner.get("name", "")))
     if complete := _COMPLETIONS.get(item.kind):
         complete(manifest)
-    return manifest
+    return without_assigned_fields(manifest)
 
 
 MAPS: Final = frozenset(
@@ -137,16 +120,9 @@ def _complete_pod(pod: Manifest) -> None:
         if "hostPath" in volume:
             volume["hostPath"] = {"path": "/unread"}
         volume.pop("sources", None)
-    for term in _with_label_keys(spec):
-        # The server merges these keys into the selector, and refuses those that are merged already.
-        merged = {each["key"] for each in term.get("labelSelector", {}).get("matchExpressions", ())}
-        for field in {"matchLabelKeys", "mismatchLabelKeys"} & term.keys():
-            term[field] = [key for key in term[field] if key not in merged]
     for field in ("containerStatuses", "initContainerStatuses"):
         for container in status.get(field, ()):
             container.pop("state", None)
-    if "nodeName" not in spec:
-        status.pop("conditions", None)  # a new condition then shows that the pod was tried
     status.pop("resize", None)
 
 
@@ -184,6 +160,13 @@ def _complete_volume(volume: Manifest) -> None:
     spec.setdefault("accessModes", ["ReadWriteOnce"])
 
 
+def _complete_claim(claim: Manifest) -> None:
+    for request in claim["spec"].get("devices", {}).get("requests", ()):
+        for each in (request.get("exactly", {}), *request.get("firstAvailable", ())):
+            if each.get("allocationMode") == "All":
+                each.pop("count", None)
+
+
 def _complete_csi_node(node: Manifest) -> None:
     for driver in node["spec"].get("drivers", ()):
         driver["nodeID"] = driver.pop("nodeId", None) or driver.get("nodeID") or node["metadata"]["name"]
@@ -202,17 +185,21 @@ _COMPLETIONS: Final[dict[str, Callable[[Manifest], None]]] = {
     "ReplicationController": _complete_controller,
     "Service": _complete_service,
     "PersistentVolume": _complete_volume,
+    "ResourceClaim": _complete_claim,
     "CSINode": _complete_csi_node,
     "PodDisruptionBudget": _complete_budget,
 }
 
 
-def dropped_field(sent: Any, stored: Any, path: str = "") -> str:
-    """Return the path of a field with content that the server has dropped, or an empty string."""
-    if isinstance(sent, dict) and isinstance(stored, dict | None):
-        parts = [(item, (stored or {}).get(key), f"{path}.{key}") for key, item in sent.items()]
-    elif isinstance(sent, list) and isinstance(stored, list) and len(sent) == len(stored):
-        parts = [(item, other, path) for item, other in zip(sent, stored, strict=True)]
+def dropped_field(sent: Any, stored: Any, modelled: Any, path: str = "") -> str:
+    """Return the path of a `modelled` field with content that the server has dropped, or an empty string."""
+    if isinstance(sent, dict) and isinstance(stored, dict | None) and isinstance(modelled, dict):
+        keys = (key for key in sent if key in modelled)
+        parts = [(sent[key], (stored or {}).get(key), modelled[key], f"{path}.{key}") for key in keys]
+    elif all(isinstance(each, list) and len(each) == len(sent) for each in (sent, stored, modelled)):
+        parts = [
+            (item, other, model, path) for item, other, model in zip(sent, stored, modelled, strict=True)
+        ]
     else:
         return path.removeprefix(".") if sent and stored is None else ""
     return next(filter(None, (dropped_field(*part) for part in parts)), "")

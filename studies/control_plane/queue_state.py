@@ -16,6 +16,7 @@ _SAMPLE: Final = re.compile(
     rb'\{(?:queue|event)="(\w+)"\} (\S+)$',
     re.MULTILINE,
 )
+_ATTEMPTS: Final = re.compile(rb"^scheduler_schedule_attempts_total\{.*\} (\S+)$", re.MULTILINE)
 
 
 class QueueState(NamedTuple):
@@ -25,16 +26,20 @@ class QueueState(NamedTuple):
     ----------
     ready : int
         In the active or back-off queue.
-    parked : int
-        Unschedulable or gated: they wait for an event.
+    parked, gated : int
+        Those that wait for an event, and those among them that wait without an attempt.
     added, deleted : int
         The bindings and deletions of bound pods that the scheduler has seen.
+    attempts : int
+        The finished attempts to schedule a pod.
     """
 
     ready: int
     parked: int
+    gated: int
     added: int
     deleted: int
+    attempts: int
 
 
 def queue_state(client: Client) -> QueueState | None:
@@ -49,6 +54,8 @@ def queue_state(client: Client) -> QueueState | None:
     return QueueState(
         ready=counts["active"] + counts["backoff"],
         parked=counts["unschedulable"] + counts["gated"],
+        gated=counts["gated"],
+        attempts=sum(int(float(value)) for value in _ATTEMPTS.findall(content)),
         added=counts["assignedpodadd"],
         deleted=counts["assignedpoddelete"],
     )

@@ -7,9 +7,12 @@ the holder of a random token. Neither inherits the user's environment.
 from __future__ import annotations
 
 import os
+import re
 import secrets
 import shutil
 import socket
+import subprocess
+from functools import cache
 from typing import TYPE_CHECKING, Final, Self
 
 import orjson
@@ -43,6 +46,13 @@ def find_program(name: str, folder: str = ".") -> str:
     if path is None:
         raise KubestowError(f"{name}: {problem}")
     return os.path.abspath(path)
+
+
+@cache
+def gates_of(program: str) -> frozenset[str]:
+    """Return the feature gates that a server lists in its help."""
+    text = subprocess.run([program, "--help"], capture_output=True, check=False, text=True, env={}).stdout
+    return frozenset(re.findall(r"(\w+)=true\|false", text))
 
 
 def on_free_port(start: Callable[[int], None]) -> None:
@@ -87,12 +97,16 @@ class ControlPlane:
         self.certificate, self.key = self.folder / "apiserver.crt", self.folder / "apiserver.key"
         try:
             write_file(self.folder / "tokens.csv", f"{self._token},admin,admin,system:masters\n")
+            self.prepare()
             self._start_etcd(etcd)
             on_free_port(self.start_api_server)
             self.admin_kubeconfig = self.kubeconfig("admin", self._token)
         except BaseException:
             self.close()
             raise
+
+    def prepare(self) -> None:
+        """Write the files that a subclass's flags name."""
 
     def __enter__(self) -> Self:
         return self
@@ -198,7 +212,7 @@ class ControlPlane:
             "--token-auth-file=tokens.csv",
             "--authorization-mode=Node",  # there are no kubelets, so this permits only system:masters
             "--endpoint-reconciler-type=none",
-            "--service-cluster-ip-range=10.96.0.0/24",
+            "--service-cluster-ip-range=10.96.0.0/16",
         ]
         self.start("kube-apiserver", [self._api_server, *flags, *self._flags])
 

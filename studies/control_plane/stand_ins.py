@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
-from .store import AT_ONCE
+from .round_objects import Entry
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,7 +35,7 @@ def leaving_pods(snapshot: Snapshot, pods: Sequence[Manifest]) -> list[Manifest]
     ]
 
     def is_awaited(spec: Manifest) -> bool:
-        return any(node == spec["nodeName"] and rank > spec.get("priority", 0) for node, rank in waiting)
+        return any(node == spec.get("nodeName") and rank > spec.get("priority", 0) for node, rank in waiting)
 
     return [pod for pod in deleted if key_of(pod) not in terminating or is_awaited(pod["spec"])]
 
@@ -60,7 +60,7 @@ def end_victims(store: Store, snapshot: Snapshot, victims: Sequence[Manifest]) -
                 "PATCH", f"{path}/status", {"status": {"disruptionsAllowed": max(0, allowed - used)}}
             )
     for pod in victims:
-        store.api.call("DELETE", store.path_of(pod), AT_ONCE)
+        store.delete(pod)
 
 
 def bind_volumes(store: Store) -> None:
@@ -95,7 +95,6 @@ def _provision(store: Store, claim: Manifest) -> str:
         "claimRef": {key: metadata[key] for key in ("namespace", "name", "uid")},
         **(_PROVISIONED if "/" in driver else {"csi": {"driver": driver, "volumeHandle": name}}),
     }
-    store.create(
-        [{"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": volume}]
-    )
+    manifest = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": volume}
+    store.create([Entry(manifest, is_required=True)])
     return name

@@ -1,7 +1,8 @@
 """Decide whether two sets of runs of a random scheduler differ by more than chance explains.
 
 Each tier gets an exact one-sided Mann-Whitney test, with ties, and the first tier that differs decides. With
-one run on each side, this is the plain comparison of two vectors.
+one run on each side, this is the plain comparison of two vectors. A loss that is unlikely to be chance, but
+not unlikely enough to fail, is *in doubt*, and calls for more runs.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...models.inputs.suite import PREFERENCE_TIERS, SUITE_TIERS
 from .judge import Difference
 
 if TYPE_CHECKING:
@@ -23,7 +25,9 @@ if TYPE_CHECKING:
     """The value of each tier in each run."""
 
 LEVEL: Final = 1 / 5000
-"""The largest probability with which an unchanged scheduler fails in one tier."""
+"""The largest probability with which an unchanged scheduler fails one test of one tier."""
+DOUBT: Final = 1 / 40
+"""The same for a doubt. Against 10 steady runs, a loss in 5 of 10 raises one."""
 
 
 def probability_of_costs(recorded: Sequence[float], current: Sequence[float]) -> float:
@@ -49,22 +53,51 @@ def _is_higher(recorded: Sequence[float], current: Sequence[float]) -> bool:
     return probability_of_costs(recorded, current) <= LEVEL
 
 
-def first_significant(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> Difference | None:
-    """Return the first tier that is worse or better beyond chance."""
+def _costs(tier: KnownTier, position: int, runs: Runs) -> list[float]:
+    return [-run[position] if tier.sense == "max" else run[position] for run in runs]
+
+
+def _deciding(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> tuple[Difference | None, str]:
+    """Return the difference that decides, and the first tier before it whose loss is in doubt."""
+    gain, doubtful = None, ""
     for position, tier in enumerate(tiers):
-        for sign in (1, -1):
-            if _is_higher(*([sign * run[position] for run in runs] for runs in (recorded, current))):
-                return Difference(tier.name, is_worse=(sign == 1) == (tier.sense == "min"))
-    return None
+        before, now = (_costs(tier, position, runs) for runs in (recorded, current))
+        if gain and tier.name not in PREFERENCE_TIERS:
+            continue
+        if _is_higher(before, now):
+            return Difference(tier.name, is_worse=True), ""
+        if _is_higher(now, before):
+            gain = gain or Difference(tier.name, is_worse=False)
+            if tier.name not in SUITE_TIERS:  # more pods or fewer victims may cost preferences
+                break
+        elif not doubtful and _is_doubtful(before, now):
+            doubtful = tier.name
+    return gain, doubtful
 
 
-def is_settled(recorded: Runs, current: Runs, planned: int) -> bool:
-    """Whether no tier can differ any more, whatever the rest of the `planned` runs give."""
-    extremes = [inf] * (planned - len(current))
-    return not any(
-        _is_higher(
-            [sign * run[position] for run in recorded], [sign * run[position] for run in current] + extremes
-        )
-        for position in range(len(current[0]))
-        for sign in (1, -1)
-    )
+def _is_doubtful(recorded: Sequence[float], current: Sequence[float]) -> bool:
+    return max(current) > min(recorded) and probability_of_costs(recorded, current) <= DOUBT
+
+
+def first_significant(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> Difference | None:
+    """Return the first tier that is worse or better beyond chance.
+
+    A gain in one of the `SUITE_TIERS` does not excuse a loss in the `PREFERENCE_TIERS`.
+    """
+    return _deciding(tiers, recorded, current)[0]
+
+
+def tier_in_doubt(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> str:
+    """Return the first tier whose loss is in doubt, or an empty string."""
+    return _deciding(tiers, recorded, current)[1]
+
+
+def is_settled(tiers: Sequence[KnownTier], recorded: Runs, current: Runs, planned: int) -> bool:
+    """Whether no tier can differ or be in doubt any more, whatever the rest of the `planned` runs give."""
+    rest = planned - len(current)
+    for position, tier in enumerate(tiers):
+        before, now = (_costs(tier, position, runs) for runs in (recorded, current))
+        worst, best = now + [inf] * rest, now + [-inf] * rest
+        if _is_higher(before, worst) or _is_doubtful(before, worst) or _is_higher(best, before):
+            return False
+    return True

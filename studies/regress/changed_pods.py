@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final, get_args
 
-from ...models.inputs.suite import EXPOSURE_TIERS, KnownPlan
+from ...models.inputs.suite import SUITE_TIERS, KnownPlan
 from ...models.lifecycle.owners import Owners
 from ...models.results.regress import MovedPod, PodChange
 from ...models.tiers import base_name, level_tier, priority_of
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
 
@@ -24,7 +26,7 @@ _LEADING_CHANGE: Final[dict[str, PodChange]] = {
 
 def family_of(tier: str) -> str:
     """Return a tier's name without its priorities, which change as pods are removed."""
-    return tier if tier in EXPOSURE_TIERS else base_name(tier)
+    return tier if tier in SUITE_TIERS else base_name(tier)
 
 
 def decisions_of(plan: Plan) -> KnownPlan:
@@ -43,8 +45,13 @@ def decisions_of(plan: Plan) -> KnownPlan:
     )
 
 
-def changed_pods(snapshot: Snapshot, before: KnownPlan, now: KnownPlan, tier: str) -> tuple[MovedPod, ...]:
-    """Return the pods that have another node, or none, and all replicas of newly exposed workloads."""
+def changed_pods(
+    snapshot: Snapshot, before: KnownPlan, now: KnownPlan, tier: str, reasons: Mapping[str, str] | None = None
+) -> tuple[MovedPod, ...]:
+    """Return the pods that have another node, or none, and all replicas of newly exposed workloads.
+
+    `reasons` has the scheduler's message on the pods that it now leaves pending.
+    """
     exposed = {each.rpartition(" by ")[0] for each in set(now.exposed) - set(before.exposed)}
     owners, victims_before, victims_now = Owners(snapshot), set(before.evicted), set(now.evicted)
     pods = []
@@ -70,6 +77,7 @@ def changed_pods(snapshot: Snapshot, before: KnownPlan, now: KnownPlan, tier: st
                 before=old,
                 now=new,
                 workload=workload if change == "exposed" else None,
+                message=reasons.get(pod.key) if reasons and change == "unscheduled" else None,
             )
         )
     leading = _LEADING_CHANGE.get(base_name(tier), "moved")

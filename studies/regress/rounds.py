@@ -11,13 +11,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
-from ...models.inputs.suite import EXPOSURE_TIERS, KnownInstance
+from ...models.inputs.suite import SUITE_TIERS, KnownInstance
 from ...models.results.regress import JudgedInstance, JudgedRound
 from ...models.results.study import GIVEN
-from .chance import first_significant
+from .chance import first_significant, tier_in_doubt
 from .changed_pods import changed_pods
 from .judge import Difference, judge_vector, recorded_and_new_bounds
-from .running import sample_of
+from .samples import sample_of
 from .update import best_of
 
 if TYPE_CHECKING:
@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 
     from ...models.inputs.suite import KnownTier, SuiteRound
     from .judge import ConditionalBound
-    from .running import RoundResult, Sample, SolvedSuite
+    from .running import RoundResult, SolvedSuite
+    from .samples import Sample
 
 
 def judge_suite(
@@ -83,7 +84,11 @@ def best_known(
             tiers = {"optimal": ()} | {scheduler: sample.tiers for scheduler, sample in samples.items()}
             plans = {scheduler: sample.plan for scheduler, sample in samples.items() if sample.plan}
             best[name] = KnownInstance(
-                input=rounds[name].input, rules=rounds[name].rules, tiers=tiers, plans=plans
+                input=rounds[name].input,
+                rules=rounds[name].rules,
+                tiers=tiers,
+                plans=plans,
+                skipped=solved.results[name].skipped,
             )
         elif item.state == "compared" and not any(r.contradictions for r in item.rounds):
             best[name] = _updated(
@@ -96,9 +101,15 @@ def _updated(
     previous: KnownInstance, result: RoundResult, item: JudgedInstance, version: str, *, accept_worse: bool
 ) -> KnownInstance:
     tiers, plans = dict(previous.tiers), dict(previous.plans)
+    skipped = {name: why for name, why in previous.skipped.items() if name not in result.samples}
     for judged in item.rounds:
         name, sample = judged.scheduler, result.samples.get(judged.scheduler)
-        if sample is None:
+        if name in result.skipped:
+            if name not in tiers or accept_worse:
+                skipped.setdefault(name, result.skipped[name])
+                tiers.pop(name, None)
+                plans.pop(name, None)
+        elif sample is None:
             # A named scheduler that did not run has been removed from the suite.
             if judged.verdict == "unchecked" and accept_worse and name != GIVEN:
                 del tiers[name]
@@ -108,13 +119,16 @@ def _updated(
         elif _replaces_record(judged, sample_of(previous, name), sample, accept_worse=accept_worse):
             tiers[name] = best_of(tiers.get(name, ()), sample.tiers, version, accept_worse=True)
             plans[name] = sample.plan
-    return KnownInstance(input=previous.input, rules=previous.rules, tiers=tiers, plans=plans)
+    return KnownInstance(
+        input=previous.input, rules=previous.rules, tiers=tiers, plans=plans, skipped=skipped
+    )
 
 
 def _replaces_record(judged: JudgedRound, recorded: Sample, current: Sample, *, accept_worse: bool) -> bool:
     if judged.verdict == "equal":  # only a more complete record is worth a change of the file
         is_longer = len(current.runs) > len(recorded.runs) or len(current.tiers) > len(recorded.tiers)
-        return recorded.plan is None or is_longer
+        is_older = recorded.plan is None or (current.plan and current.plan.renamed) != recorded.plan.renamed
+        return (is_older or is_longer) and not current.was_in_doubt
     return judged.verdict != "worse" or accept_worse
 
 
@@ -140,6 +154,10 @@ def _judge_round(
     if recorded.rules != round_.rules:
         reason = f"its rules differ: {recorded.rules} was recorded, {round_.rules} is requested"
         return JudgedInstance(instance=round_.name, state="changed", reason=reason)
+    skipped = [
+        each if recorded.allows_skip(each.scheduler) else each.model_copy(update={"verdict": "untested"})
+        for each in skipped
+    ]
     bounds = _optimal_bounds(recorded, result, version)
     judgements = [
         _judge_scheduler(round_, name, sample_of(recorded, name), sample, version, bounds)
@@ -174,9 +192,10 @@ def _judge_scheduler(
     bounds: Sequence[ConditionalBound],
 ) -> JudgedRound:
     names = [tier.name for tier in recorded.tiers]
-    # A record of an earlier release has no exposure, and keeps its verdict until it is updated.
-    tiers = [t for t in current.tiers if t.name in names or t.name not in EXPOSURE_TIERS or not names]
-    is_repeated = max(len(recorded.runs), len(current.runs)) > 1 and names == [tier.name for tier in tiers]
+    # A record of an earlier release lacks the last tiers, and keeps its verdict until it is updated.
+    tiers = [t for t in current.tiers if t.name in names or t.name not in SUITE_TIERS or not names]
+    has_same_tiers = names == [tier.name for tier in tiers]
+    is_repeated = max(len(recorded.runs), len(current.runs)) > 1 and has_same_tiers
 
     def beyond_chance(*_: Sequence[KnownTier]) -> Difference | None:
         return first_significant(tiers, recorded.runs, current.runs)
@@ -189,7 +208,7 @@ def _judge_scheduler(
         tiers,
         version,
         bounds if is_bounded else (),
-        beyond_chance if is_repeated else None,
+        beyond_chance if has_same_tiers else None,
     )
     if is_repeated:
         with_ranges = tuple(
@@ -197,6 +216,9 @@ def _judge_scheduler(
             for k, tier in enumerate(judged.tiers)
         )
         judged = judged.model_copy(update={"tiers": with_ranges, "runs": len(current.runs)})
+        if tier := tier_in_doubt(tiers, recorded.runs, current.runs):
+            reason = f"{tier} may be worse, but {len(recorded.runs)} recorded runs are too few to tell"
+            judged = judged.model_copy(update={"reason": f"{reason}; record with more repeats"})
     if (
         judged.verdict == "worse"
         and recorded.plan
@@ -204,6 +226,7 @@ def _judge_scheduler(
         and round_.snapshot
         and not round_.scenario
     ):
-        pods = changed_pods(round_.snapshot, recorded.plan, current.plan, judged.first_difference or "")
+        tier = judged.first_difference or ""
+        pods = changed_pods(round_.snapshot, recorded.plan, current.plan, tier, current.reasons)
         judged = judged.model_copy(update={"pods": pods})
     return judged

@@ -8,19 +8,22 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ... import __version__
-from ...models.inputs.suite import EXPOSURE_TIERS, KnownPlan, KnownTier
+from ...models.inputs.placements import Placements
+from ...models.inputs.suite import MAX_RUNS, KnownPlan, KnownTier
 from ...models.progress import ProgressListener, ignore_progress
+from ...planners.comparison.given import score_given
 from ...planners.comparison.scenarios import scenario_conditions
-from ...solver.api import load_solver, solve_both, solve_greedy
+from ...solver.api import load_solver, solve_both_rounds, solve_greedy_round
 from ...solver.engines.base import Lost
 from ..control_plane.manifests import skip_reason
 from ..measures import measures
-from ..own_runs import scored_run
+from ..process_group import ProgramFailure
 from ..rows import failure_reason
 from ..scenario_runs import simulate_with
 from ..workers import run_tasks
-from .chance import is_settled
-from .changed_pods import decisions_of
+from .chance import is_settled, tier_in_doubt
+from .samples import Sample, sample_from, sample_of
+from .scheduler import as_recorded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -32,41 +35,23 @@ if TYPE_CHECKING:
     from ..external import ExternalScheduler
 
 BINARY_REPEATS: Final = 10
-"""With 10 recorded and 10 new runs, a loss in 9 of the new ones is beyond `chance.LEVEL`."""
+"""Against 10 recorded runs, a loss in 9 of 10 is beyond `chance.LEVEL`, and one in 5 raises a doubt."""
 
 _MEASURE_DIGITS: Final = 6  # beyond them, a scenario's sums may depend on the platform
 
 
-class Sample(NamedTuple):
-    """A scheduler's result on a round; of several runs, the median. The optimal scheduler has no `plan`."""
-
-    tiers: tuple[KnownTier, ...]
-    plan: KnownPlan | None = None
-    admissible: bool = True
-
-    @property
-    def runs(self) -> tuple[tuple[float, ...], ...]:
-        """The values of the tiers in each run."""
-        return self.plan.runs if self.plan and self.plan.runs else (tuple(t.value for t in self.tiers),)
-
-    @property
-    def costs(self) -> tuple[float, ...]:
-        """A sort key that is smallest for the best result."""
-        return tuple(-tier.value if tier.sense == "max" else tier.value for tier in self.tiers)
-
-    def range_of(self, position: int) -> tuple[float, float]:
-        """Return the smallest and largest value of a tier."""
-        values = [run[position] for run in self.runs]
-        return min(values), max(values)
-
-
 @dataclass
 class RoundResult:
-    """By scheduler: its sample, or why it was skipped, or why it failed. `status` is that of the optimum."""
+    """By scheduler: its sample, or why it was skipped, or why it failed, and the log of that run.
+
+    `status` is that of the optimum.
+    """
 
     samples: dict[str, Sample] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
     errors: dict[str, str] = field(default_factory=dict)
+    logs: dict[str, bytes] = field(default_factory=dict)
+    notes: list[str] = field(default_factory=list)
     conditions: list[VerdictCondition] = field(default_factory=list)
     status: str = "stored optimum"
     seconds: float = 0.0
@@ -80,6 +65,12 @@ class SolvedSuite:
     results: Mapping[str, RoundResult]
     interrupted: bool
 
+    @property
+    def never_ran(self) -> tuple[str, ...]:
+        """The schedulers that were skipped on every round."""
+        skips = [set(result.skipped) for result in self.results.values()]
+        return tuple(sorted(set.intersection(*skips))) if skips and not self.interrupted else ()
+
 
 class _Task(NamedTuple):
     round: SuiteRound
@@ -87,22 +78,6 @@ class _Task(NamedTuple):
     solves: bool
     schedulers: Sequence[ExternalScheduler]
     options: SolveOptions
-
-
-def sample_of(recorded: KnownInstance | None, scheduler: str) -> Sample:
-    """Return what is recorded of a scheduler, which may be nothing."""
-    return (
-        Sample(recorded.tiers.get(scheduler, ()), recorded.plans.get(scheduler)) if recorded else Sample(())
-    )
-
-
-def sample_from(plan: Plan) -> Sample:
-    """Return the tiers and decisions of greedy or a user's scheduler."""
-    tiers = [KnownTier(name=t.name, sense=t.sense, value=t.value, by=__version__) for t in plan.tiers]
-    counts = plan.exposure.counts if plan.exposure else (0, 0)
-    for name, count in zip(EXPOSURE_TIERS, counts, strict=True):
-        tiers.append(KnownTier(name=name, sense="min", value=count, by=__version__))
-    return Sample(tuple(tiers), decisions_of(plan), plan.stats.admissible)
 
 
 def solve_suite(
@@ -171,6 +146,8 @@ def _run_round(shared: object, task: _Task, report: Callable[[Any], None]) -> Ro
                 result.skipped[name] = reason
             else:
                 result.errors[name] = failure_reason(error)
+                if isinstance(error, ProgramFailure):
+                    result.logs[name] = error.log
     result.seconds = round(time.monotonic() - start, 3)
     return result
 
@@ -183,16 +160,17 @@ def _run_built_in(task: _Task, result: RoundResult) -> None:
         result.conditions += scenario_conditions(task.round.scenario)
     elif task.solves:
         # The search does not start from a user's plan, whose changes would then change its unproven values.
-        optimal, greedy = solve_both(snapshot, task.options)
+        solved, greedy = solve_both_rounds(snapshot, task.options)
+        optimal = solved.plan
         if optimal.stats.interrupted:
             raise KeyboardInterrupt
         result.samples |= {"greedy": sample_from(greedy), "optimal": _with_bounds(optimal)}
-        result.conditions += (*optimal.conditions, *greedy.conditions)
+        result.conditions += (*optimal.conditions, *greedy.plan.conditions)
         result.status = optimal.status
     else:
-        greedy = solve_greedy(snapshot, task.options.prefer)
+        greedy = solve_greedy_round(snapshot, task.options.prefer)
         result.samples["greedy"] = sample_from(greedy)
-        result.conditions += greedy.conditions
+        result.conditions += greedy.plan.conditions
 
 
 def _with_bounds(plan: Plan) -> Sample:
@@ -218,24 +196,42 @@ def _simulated(task: _Task, scheduler: str | ExternalScheduler) -> Sample:
 def _repeated(
     task: _Task, scheduler: ExternalScheduler, result: RoundResult, report: Callable[[Any], None]
 ) -> Sample:
-    """Run a user's scheduler as often as planned, or until further runs could not change its verdict."""
-    planned, recorded = scheduler.runs_per_round(BINARY_REPEATS), sample_of(task.recorded, scheduler.name)
-    samples: list[Sample] = []
-    while len(samples) < planned:
-        report((f"{task.round.name}, {scheduler.name}: runs", len(samples), planned))
-        if task.round.scenario:
-            samples.append(_simulated(task, scheduler))
-        else:
-            assert task.round.snapshot is not None
-            plan = scored_run(scheduler, task.round.snapshot, task.options).solved.plan
-            samples.append(sample_from(plan))
-            result.conditions += plan.conditions
-        is_comparable = [t.name for t in recorded.tiers] == [t.name for t in samples[0].tiers]
-        runs = [sample.runs[0] for sample in samples]
-        if is_comparable and len(recorded.runs) >= planned > 1 and is_settled(recorded.runs, runs, planned):
+    """Run a user's scheduler as often as planned: less if the verdict is settled, more if it is in doubt."""
+    repeats, recorded = scheduler.runs_per_round(BINARY_REPEATS), sample_of(task.recorded, scheduler.name)
+    assert task.round.snapshot is not None
+    scheduler, planned = as_recorded(scheduler, task.round.snapshot, task.recorded), repeats
+    trials: list[tuple[Sample, bytes]] = []
+    while len(trials) < planned:
+        report((f"{task.round.name}, {scheduler.name}: runs", len(trials), planned))
+        result.logs.pop(scheduler.name, None)
+        sample = _simulated(task, scheduler) if task.round.scenario else _scored(task, scheduler, result)
+        trials.append((sample, result.logs.get(scheduler.name, b"")))
+        tiers, runs = sample.tiers[: len(recorded.tiers)], [each.runs[0] for each, _ in trials]
+        if repeats == 1 or not tiers or [t.name for t in recorded.tiers] != [t.name for t in tiers]:
+            continue
+        is_complete = len(recorded.runs) >= repeats and len(tiers) == len(sample.tiers)
+        if len(trials) == planned and tier_in_doubt(tiers, recorded.runs, runs):
+            planned = min(planned + repeats, MAX_RUNS)
+        elif is_complete and is_settled(tiers, recorded.runs, runs, planned):
             break
-    samples.sort(key=lambda sample: sample.costs)
-    median = samples[len(samples) // 2]
-    if planned == 1 or median.plan is None:
-        return median
-    return median._replace(plan=replace(median.plan, runs=tuple(sample.runs[0] for sample in samples)))
+    trials.sort(key=lambda trial: trial[0].costs)
+    median, result.logs[scheduler.name] = trials[len(trials) // 2]
+    assert median.plan is not None
+    plan = replace(
+        median.plan,
+        runs=tuple(each.runs[0] for each, _ in trials) if repeats > 1 else (),
+        renamed=dict(scheduler.renamed) if scheduler.is_binary else None,
+    )
+    return median._replace(plan=plan, was_in_doubt=planned > repeats)
+
+
+def _scored(task: _Task, scheduler: ExternalScheduler, result: RoundResult) -> Sample:
+    """Run a scheduler once. Its log is in `result` even if its placements are invalid."""
+    assert task.round.snapshot is not None
+    decisions, reasons = scheduler.place(task.round.snapshot), None
+    if isinstance(decisions, Placements):
+        result.logs[scheduler.name], reasons = decisions.log, decisions.reasons
+        result.notes += decisions.notes if scheduler.is_binary else ()
+    solved = score_given(task.round.snapshot, decisions, task.options, f"scheduler {scheduler.name}")
+    result.conditions += solved.plan.conditions
+    return sample_from(solved)._replace(reasons=reasons)

@@ -9,12 +9,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError, KubestowError
+from ..control_plane.binary import DEFAULT_PROFILE, profile_names_in
+from ..control_plane.round_objects import queued_pods
 from ..external import ExternalScheduler
 from ..user_code import UserCode
 
 if TYPE_CHECKING:
     from ...models.inputs.study_file import OwnScheduler
-    from ...models.inputs.suite import Suite
+    from ...models.inputs.suite import KnownInstance, Suite
+    from ...models.snapshot import Snapshot
 
 
 _DEFAULT_TIMEOUT: Final = 60.0
@@ -52,10 +55,31 @@ def entry_of(scheduler: ExternalScheduler, suite_file: str) -> dict[str, Any] | 
     """Return a scheduler as a suite's entry; None for a callable, which has no name to store."""
     if isinstance(scheduler.function, bytes):
         return None
-    kind = "binary" if scheduler.is_binary else "command"
+    kind = "program" if scheduler.quiet_period else "binary" if scheduler.is_binary else "command"
+    settings = {"quietPeriod": scheduler.quiet_period, "schedulerName": scheduler.scheduler_name}
     program = {kind: shlex.join(scheduler.command)} if scheduler.command else {"python": scheduler.function}
     folder = os.path.relpath(Path(scheduler.folder).resolve(), Path(suite_file).parent.resolve())
-    return {**program, "folder": Path(folder).as_posix(), "timeout": scheduler.timeout}
+    entry = {**program, "folder": Path(folder).as_posix(), "timeout": scheduler.timeout}
+    return entry | {key: value for key, value in settings.items() if value}
+
+
+def as_recorded(
+    scheduler: ExternalScheduler, snapshot: Snapshot, recorded: KnownInstance | None
+) -> ExternalScheduler:
+    """Return a scheduler whose pods are renamed as in a round's record.
+
+    Earlier releases gave the pods that name no profile of a binary to its default profile, or else its first.
+    """
+    if not scheduler.is_binary or recorded is None or scheduler.name not in recorded.tiers:
+        return scheduler
+    plan = recorded.plans.get(scheduler.name)
+    renamed = plan.renamed if plan else None
+    if renamed is None:
+        profiles = [] if scheduler.quiet_period else profile_names_in(scheduler.command, scheduler.folder)
+        target = DEFAULT_PROFILE if DEFAULT_PROFILE in profiles or not profiles else profiles[0]
+        names = {pod.spec.scheduler_name for pod in queued_pods(snapshot)} if profiles else set()
+        renamed = dict.fromkeys(names.difference(profiles), target)
+    return replace(scheduler, renamed=tuple(sorted(renamed.items())))
 
 
 def earlier_scheduler(scheduler: ExternalScheduler | None, argument: str) -> ExternalScheduler:
@@ -64,6 +88,7 @@ def earlier_scheduler(scheduler: ExternalScheduler | None, argument: str) -> Ext
         raise KubestowError("--against-scheduler requires --scheduler, or a suite that names a scheduler")
     if os.path.isdir(argument):
         return scheduler.in_checkout(argument)
-    return replace(
-        ExternalScheduler.of(argument, scheduler.timeout, scheduler.name), repeats=scheduler.repeats
-    )
+    other = ExternalScheduler.of(argument, scheduler.timeout, scheduler.name)
+    quiet_period = other.quiet_period and scheduler.quiet_period
+    other = other.with_settings(quiet_period, scheduler.scheduler_name if other.is_binary else None)
+    return replace(other, repeats=scheduler.repeats)

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
-from ...instances.manifests import snapshot_of
+import orjson
+
+from ...instances.manifests import parse_snapshot
 from ...instances.writing import configuration_manifests
+from ...instances.written import objects_of, written_documents
+from ...models.errors import KubestowError
+from ...models.kubernetes.field_paths import value_at
 from ...models.kubernetes.quantity import parse_quantity
 from ...models.kubernetes.snapshot_info import SnapshotInfo
-from ...models.snapshot import OBJECT_FIELDS
+from ...models.snapshot import OBJECT_FIELDS, Documents
+from ..control_plane.round_objects import DEFINITION
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping
@@ -67,9 +74,28 @@ def case_of(snapshot: Snapshot) -> Case:
     return [*objects, *configuration_manifests(snapshot), SnapshotInfo.raw(snapshot.now)]
 
 
+def written_case_of(snapshot: Snapshot) -> Case:
+    """Return the documents of a snapshot, with the kinds and fields that only a user's scheduler may read.
+
+    If they do not give the same objects, as after an expansion or edit, return `case_of`.
+    """
+    documents = written_documents(snapshot)
+    if documents is not None:
+        settings = ("KubeSchedulerConfiguration", "SnapshotInfo")
+        case = [each for each in documents.values() if each["kind"] not in settings]
+        case += [*configuration_manifests(snapshot), SnapshotInfo.raw(snapshot.now)]
+        with suppress(KubestowError):
+            if objects_of(loaded(case, snapshot)).keys() == objects_of(snapshot).keys():
+                return case
+    return case_of(snapshot)
+
+
 def loaded(case: Case, original: Snapshot) -> Snapshot:
     """Read a case with the settings of the original round; raise KubestowError if it is invalid."""
-    snapshot = snapshot_of(case, name=original.name, feature_gates=original.feature_gates)
+    contents = ((original.name, orjson.dumps({"apiVersion": "v1", "kind": "List", "items": case})),)
+    snapshot = parse_snapshot(
+        contents, name=original.name, feature_gates=original.feature_gates, documents=Documents((), contents)
+    )
     settings = ("kube_version", "limits", "weight_by", "ignores_quotas")
     return replace(snapshot, release_note="", **{name: getattr(original, name) for name in settings})
 
@@ -89,8 +115,8 @@ def keys_of(case: Case, kind: str) -> list[str]:
 def node_of(item: Manifest) -> str | None:
     """Return the node to which an object belongs, such as a running pod or a ResourceSlice."""
     is_node = item["kind"] in ("Node", "CSINode")
-    node: str | None = item["metadata"]["name"] if is_node else item.get("spec", {}).get("nodeName")
-    return node
+    node = value_at(item, "metadata.name" if is_node else "spec.nodeName")
+    return node if isinstance(node, str) else None
 
 
 def workloads_of(case: Case) -> list[list[Identity]]:
@@ -99,7 +125,9 @@ def workloads_of(case: Case) -> list[list[Identity]]:
     for item in case:
         if item["kind"] == "Pod":
             metadata = item["metadata"]
-            owners = [(owner.get("kind"), owner.get("name")) for owner in metadata.get("ownerReferences", ())]
+            owners = [
+                (owner.get("kind"), owner.get("name")) for owner in metadata.get("ownerReferences") or ()
+            ]
             key = repr((metadata.get("namespace"), owners or metadata.get("labels") or metadata["name"]))
             groups.setdefault(key, []).append(identity_of(item))
     return list(groups.values())
@@ -123,7 +151,7 @@ def rules_of(item: Manifest) -> list[Rule]:
             if isinstance(part, dict | list) and (key in _OPENED or is_container):
                 yield from paths(part, (*path, key))
 
-    if item["kind"] == SnapshotInfo.model_fields["kind"].default:
+    if item["kind"] in (SnapshotInfo.model_fields["kind"].default, DEFINITION):
         return []
     # A node without capacity would only be an odd way to remove it.
     required = _REQUIRED | {("status",), ("status", "allocatable")} if item["kind"] == "Node" else _REQUIRED
@@ -160,14 +188,16 @@ def with_pods_absorbed(case: Case, nodes: Mapping[str, str]) -> Case:
         kind, key = identity_of(item)
         if kind == "Pod" and key in nodes:
             for container in item["spec"].get("containers", ()):
-                for resource, amount in container.get("resources", {}).get("requests", {}).items():
-                    used[nodes[key], resource] = used.get((nodes[key], resource), 0) + parse_quantity(amount)
+                for resource, amount in (value_at(container, "resources.requests") or {}).items():
+                    used[nodes[key], resource] = used.get((nodes[key], resource), 0) + parse_quantity(
+                        str(amount)
+                    )
 
     def smaller(node: Manifest) -> Manifest:
         allocatable = dict(node.get("status", {}).get("allocatable", {}))
         for resource, amount in allocatable.items():
             if taken := used.get((node["metadata"]["name"], resource)):
-                left = max(0, parse_quantity(amount) - taken)
+                left = max(0, parse_quantity(str(amount)) - taken)
                 allocatable[resource] = str(int(left)) if left == int(left) else f"{int(left * 1000)}m"
         return node | {"status": node.get("status", {}) | {"allocatable": allocatable}}
 

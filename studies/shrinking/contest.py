@@ -12,14 +12,15 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.errors import KubestowError
-from ...models.inputs.suite import EXPOSURE_TIERS
-from ...solver.api import solve_greedy, solve_round
+from ...models.inputs.suite import SUITE_TIERS
+from ...solver.api import solve_greedy_round, solve_round
 from ...solver.plans.replay import ReplayFailure
 from ..control_plane.manifests import Skipped
 from ..own_runs import scored_run
+from ..regress.chance import first_significant
 from ..regress.changed_pods import family_of
 from ..regress.judge import first_difference
-from ..regress.running import Sample, sample_from
+from ..regress.samples import Sample, sample_from
 from .cases import loaded, mirrored
 
 if TYPE_CHECKING:
@@ -103,9 +104,11 @@ class Contest:
     def _lost_tier(self, sample: Sample, reference: Sample) -> str:
         """Return the first tier that differs if the scheduler is worse in it, or an empty string."""
         difference = first_difference(reference.tiers, sample.tiers)
+        if difference and difference.name in SUITE_TIERS:
+            difference = first_significant(sample.tiers, reference.runs, sample.runs)
         if difference is None or not difference.is_worse:
             return ""
-        is_optimised = self.reference != "optimal" or difference.name not in EXPOSURE_TIERS
+        is_optimised = self.reference != "optimal" or difference.name not in SUITE_TIERS
         return difference.name if is_optimised else ""
 
     def _failure(self, snapshot: Snapshot, reference: Sample, kind: str | None) -> Loss | None:
@@ -131,9 +134,9 @@ class Contest:
         if not isinstance(contender, str):
             contender = replace(contender, timeout=min(contender.timeout, remaining))
             options = replace(self.options, time_limit=min(self.options.time_limit, remaining))
-            return sample_from(scored_run(contender, snapshot, options).solved.plan)
+            return sample_from(scored_run(contender, snapshot, options).solved)
         if contender == "greedy":
-            return sample_from(solve_greedy(snapshot, self.options.prefer))
+            return sample_from(solve_greedy_round(snapshot, self.options.prefer))
         limit, work = min(remaining / 3, remaining if is_first else _SEARCH_SECONDS), self.options.work_limit
         options = replace(
             self.options,
@@ -144,10 +147,10 @@ class Contest:
             dask=None,
             certifier=None,
         )
-        plan = solve_round(snapshot, options).plan
-        if plan.stats.interrupted:
+        solved = solve_round(snapshot, options)
+        if solved.plan.stats.interrupted:
             raise KeyboardInterrupt
-        return sample_from(plan)
+        return sample_from(solved)
 
 
 def is_random(contender: Contender) -> bool:

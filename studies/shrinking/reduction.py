@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, TypeVar
 
 import orjson
 
+from ..control_plane.round_objects import DEFINITION
 from . import cases
 from .cases import identity_of, keys_of, without
 
@@ -29,6 +30,8 @@ Part = TypeVar("Part")
 _SAMPLES_PER_SIZE: Final = 6
 _FEW_PODS: Final = 6
 """A case with more pods than this is worth changing the size of its nodes."""
+_NO_OTHERS: Final = ("Pod", "Node", DEFINITION)
+"""Without its definitions, a scheduler would only wait for them."""
 
 
 class Reduction:
@@ -77,7 +80,7 @@ class Reduction:
             )
             for name, kinds in (("pods", {"Pod"}), ("nodes", {"Node"}), ("other objects", None)):
                 identities = [identity_of(item) for item in self.case]
-                parts = [i for i in identities if (i[0] in kinds if kinds else i[0] not in ("Pod", "Node"))]
+                parts = [i for i in identities if (i[0] in kinds if kinds else i[0] not in _NO_OTHERS)]
                 self._remove(name, parts, lambda removed: without(self.case, removed))
 
     def _sample_nodes(self) -> None:
@@ -124,7 +127,7 @@ class Reduction:
             (identity_of(item), rule)
             for item in self.case
             for rule in self._rules_of(item)
-            if rule[1][0] == "spec" and rule[1][1] != "containers"
+            if rule[1][0] == "spec" and rule[1][1:2] != ("containers",)
         ]
         self._remove(
             "rules of single objects",

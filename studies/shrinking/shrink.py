@@ -9,7 +9,7 @@ from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.results.regress import ShrunkCase
 from ...solver.deadline import Deadline
 from ..regress.changed_pods import changed_pods, family_of
-from .cases import case_of, keys_of
+from .cases import case_of, keys_of, written_case_of
 from .contest import Contest, OutOfTime, is_random
 from .reduction import Reduction
 
@@ -59,7 +59,8 @@ def shrink(
         Whether to keep a failure of the scheduler, instead of a loss.
     """
     name = scheduler if isinstance(scheduler, str) else scheduler.name
-    result, case = ShrunkCase(instance=snapshot.name, scheduler=name), case_of(snapshot)
+    result = ShrunkCase(instance=snapshot.name, scheduler=name)
+    case = (written_case_of if not isinstance(scheduler, str) and scheduler.is_binary else case_of)(snapshot)
     deadline = Deadline.after(seconds)
     references = (
         ["greedy"]

@@ -20,7 +20,7 @@ from support.paths import ROOT
 import kubestow as ks
 from kubestow.cli import main
 from kubestow.solver.options import SolveOptions
-from kubestow.studies.control_plane import round as real_round
+from kubestow.studies.control_plane.binary_run import BinaryRun
 from kubestow.studies.control_plane.client import Client
 from kubestow.studies.control_plane.manifests import Skipped
 from kubestow.studies.external import ExternalScheduler
@@ -51,9 +51,10 @@ def _programs(tmp_path, monkeypatch):
     monkeypatch.setenv("KUBEBUILDER_ASSETS", str(programs_of()))
 
 
-def plan_of(cluster, command="kube-scheduler"):
+def plan_of(cluster, command="kube-scheduler", scheduler_name=None):
+    scheduler = ExternalScheduler.of(command, 300).with_settings(None, scheduler_name)
     with in_scope(__name__):
-        return scored_run(ExternalScheduler.of(command, 300), cluster.snapshot, SolveOptions()).solved.plan
+        return scored_run(scheduler, cluster.snapshot, SolveOptions()).solved.plan
 
 
 def test_queue_is_oldest_first_and_the_profile_applies_without_its_kubeconfig(tmp_path, monkeypatch):
@@ -64,7 +65,10 @@ def test_queue_is_oldest_first_and_the_profile_applies_without_its_kubeconfig(tm
     Path("p.yaml").write_text(
         json.dumps({**HEAD, "clientConnection": {"kubeconfig": missing}, "profiles": profiles})
     )
-    assert len(plan_of(TRAP, f"binary:kube-scheduler --config=p.yaml --kubeconfig {missing}").placed()) == 3
+    command = f"binary:kube-scheduler --config=p.yaml --kubeconfig {missing}"
+    with pytest.raises(Skipped, match="has no profile default-scheduler"):
+        plan_of(TRAP, command)
+    assert len(plan_of(TRAP, command, "packer").placed()) == 3
 
 
 @pytest.mark.parametrize(
@@ -151,7 +155,7 @@ def test_pods_that_name_a_profile_of_the_binary_are_scheduled_by_every_command()
     assert "real against greedy wins 1" in kubestow("study-report", "out")
     kubestow("regress", "run", "s.yaml", "--update")
     write_profile()
-    assert "1 worse" in kubestow("regress", "check", "s.yaml", code=1)
+    assert "1 worse" in kubestow("regress", "check", "s.yaml", "--logs=logs", code=1)
 
 
 def test_misspelt_configuration_fails_with_the_binarys_message():
@@ -161,7 +165,7 @@ def test_misspelt_configuration_fails_with_the_binarys_message():
 
 
 def test_servers_listen_on_loopback_and_refuse_clients_without_the_token(monkeypatch):
-    schedule, statuses = real_round._Run.schedule, {}  # noqa: SLF001
+    schedule, statuses = BinaryRun.schedule, {}
 
     def inspect_then_schedule(run, timeout):
         store = run._store  # noqa: SLF001
@@ -176,7 +180,7 @@ def test_servers_listen_on_loopback_and_refuse_clients_without_the_token(monkeyp
         assert store.folder.stat().st_mode & 0o077 == 0
         return schedule(run, timeout)
 
-    monkeypatch.setattr(real_round._Run, "schedule", inspect_then_schedule)  # noqa: SLF001
+    monkeypatch.setattr(BinaryRun, "schedule", inspect_then_schedule)
     plan_of(TRAP)
     assert statuses.keys() == {"kube-apiserver", "kube-scheduler"}  # etcd has no port
     assert set.union(*statuses.values()) <= {401, 403}

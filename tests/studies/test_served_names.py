@@ -40,6 +40,8 @@ def test_only_the_pods_of_a_binarys_profiles_join_the_round():
     names = served_names([binary])
     assert missing_profiles(ks.load("c.json").snapshot, names) == {"packer": "default-scheduler"}
     assert served_names([replace(binary, is_binary=False), replace(binary, folder="elsewhere")]) == ()
+    any_name = served_names([ExternalScheduler.of("program:./mine", 60)])
+    assert missing_profiles(ks.load("c.json").snapshot, any_name).keys() == {"packer", "other"}
 
 
 @pytest.mark.slow

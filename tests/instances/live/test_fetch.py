@@ -67,7 +67,7 @@ def small_pages(monkeypatch):
 
 
 def fields_of(snapshot):
-    return {name: value for name, value in vars(snapshot).items() if name not in ("name", "now")}
+    return {name: value for name, value in vars(snapshot).items() if name not in ("name", "now", "documents")}
 
 
 # The fake server has no custom resources.

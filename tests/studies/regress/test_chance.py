@@ -5,8 +5,14 @@ from random import Random
 
 import pytest
 
-from kubestow.models.inputs.suite import KnownTier
-from kubestow.studies.regress.chance import LEVEL, first_significant, is_settled, probability_of_costs
+from kubestow.models.inputs.suite import MAX_RUNS, SUITE_TIERS, KnownTier
+from kubestow.studies.regress.chance import (
+    LEVEL,
+    first_significant,
+    is_settled,
+    probability_of_costs,
+    tier_in_doubt,
+)
 
 TIERS = [KnownTier(name=name, sense=sense, value=0, by="") for name, sense in (("a", "max"), ("b", "min"))]
 
@@ -52,7 +58,35 @@ def test_unchanged_scheduler_fails_no_more_often_than_claimed():
     assert failures <= 1 + LEVEL * n_checks
 
 
-def test_runs_stop_once_the_rest_cannot_change_the_verdict():
+def test_runs_stop_once_the_rest_cannot_raise_a_doubt():
     recorded = runs([5] * 10)
-    assert [is_settled(recorded, runs([5] * n), 10) for n in (1, 2)] == [False, True]
-    assert not is_settled(recorded, runs([4] * 9), 10)
+    assert [is_settled(TIERS, recorded, runs([5] * n), 10) for n in (5, 6)] == [False, True]
+    assert not is_settled(TIERS, recorded, runs([4] * 9), 10)
+
+
+@pytest.mark.parametrize("losses, expected", [(4, ""), (5, "a"), (8, "a"), (9, "")])
+def test_loss_is_in_doubt_between_chance_and_failure(losses, expected):
+    assert tier_in_doubt(TIERS, runs([5] * 10), runs([4] * losses + [5] * (10 - losses))) == expected
+
+
+def fails_with_more_runs(recorded, draw):
+    current = [draw() for _ in range(10)]
+    while len(current) < MAX_RUNS and tier_in_doubt(TIERS, runs(recorded), runs(current)):
+        current += [draw() for _ in range(10)]
+    return first_significant(TIERS, runs(recorded), runs(current)) == ("a", True)
+
+
+@pytest.mark.slow
+def test_more_runs_catch_a_loss_in_four_of_five_runs_and_raise_few_false_alarms():
+    random = Random(0)
+    caught = sum(fails_with_more_runs([5] * 10, lambda: 5 - (random.random() < 0.8)) for _ in range(100))
+    records = ([random.randrange(6) for _ in range(10)] for _ in range(1000))
+    alarms = sum(fails_with_more_runs(each, lambda: random.randrange(6)) for each in records)
+    assert caught >= 98
+    assert alarms <= 2
+
+
+def test_gain_in_exposure_or_preferences_does_not_excuse_a_loss_in_spread():
+    tiers = [TIERS[0], *(KnownTier(name=name, sense="min", value=0, by="") for name in SUITE_TIERS)]
+    assert first_significant(tiers, [(5, 1, 1, 1, 0)], [(5, 0, 2, 0, 1)]) == ("unmet[spread]", True)
+    assert first_significant(tiers, [(5, 1, 1, 1, 0)], [(6, 1, 1, 1, 1)]) == ("a", False)

@@ -61,7 +61,7 @@ def test_failed_check_names_tier_and_pods_with_both_nodes():
 def test_own_scheduler_is_checked_against_stored_optimum_unless_asked(monkeypatch):
     record()
     assert check("--solve")["optimal"]["verdict"] == "equal"
-    monkeypatch.setattr("kubestow.studies.regress.running.solve_both", None)
+    monkeypatch.setattr("kubestow.studies.regress.running.solve_both_rounds", None)
     assert set(check()) == {"greedy", "mine"}
     known = Path("best-known.yaml")
     known.write_text(known.read_text().replace("value: 2, bound: 2", "value: 1, bound: 1"))
@@ -89,7 +89,7 @@ def test_stacked_replicas_fail_but_an_old_record_keeps_its_verdict_until_updated
     )
     assert {pod["workload"].split()[0] for pod in mine["pods"]} == {"ReplicaSet"}
     known = Path("best-known.yaml")
-    known.write_text(re.sub(r"(?m)^(.*exposed\[|.*/plan:|      ).*\n", "", known.read_text()))
+    known.write_text(re.sub(r"(?m)^(.*(exposed|unmet)\[|.*/plan:|      ).*\n", "", known.read_text()))
     assert check()["mine"]["verdict"] == "equal"
     place("p,a q,b")
     run("regress", "run", ".", "--update")
@@ -105,7 +105,7 @@ def test_random_scheduler_shows_its_range_and_fails_only_beyond_chance():
     assert check()["mine"]["tiers"][0]["knownRange"] == [1, 2]
     assert re.search(r"within chance +scheduled\S+ +1 \(1 to 2\)", run("regress", "check", "."))
     Path("coin.sh").write_text("echo pod,node; echo p,a")
-    assert check()["mine"]["verdict"] == "equal"
+    assert check(code=1)["mine"]["runs"] == 40  # ten runs with the worse result could be chance
     Path("coin.sh").write_text("echo pod,node")
     assert (check(code=1)["mine"]["verdict"], check(code=1)["mine"]["runs"]) == ("worse", 10)
 

@@ -1,0 +1,78 @@
+"""Run any program that reads KUBECONFIG as a scheduler.
+
+All objects exist before it starts. It is quiet when, after its first request for pods, no pod was bound,
+deleted or first tried for its quiet period.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import IO, TYPE_CHECKING, Final
+
+from . import stand_ins
+from .binary import environment_for
+from .run import Run
+
+if TYPE_CHECKING:
+    from contextlib import ExitStack
+
+    from ..process_group import Child
+
+_POLL_SECONDS: Final = 0.05
+_GRACE_SECONDS: Final = 0.5
+"""Victims end after this time without a decision."""
+
+
+class _Launcher:
+    """A `Child` that may succeed and leave its work to the processes that it has started."""
+
+    stdin: IO[bytes] | None = None
+
+    def __init__(self, process: Child) -> None:
+        self._process = process
+
+    def poll(self) -> int | None:
+        return self._process.poll() or None
+
+    def wait(self) -> int:
+        return self._process.wait()
+
+    def kill(self) -> None:
+        self._process.kill()
+
+
+class ProgramRun(Run):
+    """See the module."""
+
+    _scheduler: Child
+
+    def start(self, stack: ExitStack, folder: str | None) -> None:
+        """See `Run`."""
+        self._load_cluster()
+        self._store.create([*self._objects.pending, *self._objects.claims])
+        environment = environment_for(self._store.program_kubeconfig, self._group.folder)
+        process = self._group.start(self._binary.command, cwd=folder, environment=environment)
+        self._scheduler = _Launcher(process)
+
+    def schedule(self, timeout: float) -> float:
+        """See `Run`. The start-up has the same time again, and the last quiet period is not counted."""
+        store, wait_for = self._store, self._group.wait_for
+        activity = "without reading pods from the server in KUBECONFIG"
+        wait_for(lambda: store.has_served_pods, self._scheduler, timeout, activity, interval=_POLL_SECONDS)
+        start = time.monotonic()
+        wait_for(self._is_quiet, self._scheduler, timeout + self._quiet_period, interval=_POLL_SECONDS)
+        return self._decided_at - start
+
+    @property
+    def _quiet_period(self) -> float:
+        return self._binary.quiet_period or 0.0
+
+    def _is_quiet(self) -> bool:
+        now = time.monotonic()
+        self._bind_volumes()
+        self._read_pods()
+        if victims := stand_ins.leaving_pods(self._snapshot, self._pods):
+            if now - self._changed_at >= _GRACE_SECONDS:
+                stand_ins.end_victims(self._store, self._snapshot, victims)
+            return False
+        return now - self._changed_at >= self._quiet_period and self._scheduler.poll() is None

@@ -1,0 +1,69 @@
+"""What a suite measures of a scheduler on a round."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from ... import __version__
+from ...framework.planning.measures.preferences import soft_spread_constraints
+from ...framework.planning.measures.skew import excess
+from ...framework.planning.measures.soft_constraints import unmet_soft_constraints
+from ...models.inputs.suite import SUITE_TIERS, KnownTier
+from .changed_pods import decisions_of
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ...models.inputs.suite import KnownInstance, KnownPlan
+    from ...solver.plans.outcome import SolvedRound
+
+
+class Sample(NamedTuple):
+    """A scheduler's result on a round; of several runs, the median. The optimal scheduler has no `plan`.
+
+    `reasons` has the scheduler's own message on each pod that it left pending. A sample that `was_in_doubt`
+    has more runs than planned.
+    """
+
+    tiers: tuple[KnownTier, ...]
+    plan: KnownPlan | None = None
+    admissible: bool = True
+    reasons: Mapping[str, str] | None = None
+    was_in_doubt: bool = False
+
+    @property
+    def runs(self) -> tuple[tuple[float, ...], ...]:
+        """The values of the tiers in each run."""
+        return self.plan.runs if self.plan and self.plan.runs else (tuple(t.value for t in self.tiers),)
+
+    @property
+    def costs(self) -> tuple[float, ...]:
+        """A sort key that is smallest for the best result."""
+        return tuple(-tier.value if tier.sense == "max" else tier.value for tier in self.tiers)
+
+    def range_of(self, position: int) -> tuple[float, float]:
+        """Return the smallest and largest value of a tier."""
+        values = [run[position] for run in self.runs]
+        return min(values), max(values)
+
+
+def sample_of(recorded: KnownInstance | None, scheduler: str) -> Sample:
+    """Return what is recorded of a scheduler, which may be nothing."""
+    return (
+        Sample(recorded.tiers.get(scheduler, ()), recorded.plans.get(scheduler)) if recorded else Sample(())
+    )
+
+
+def sample_from(solved: SolvedRound) -> Sample:
+    """Return the tiers and decisions of greedy or a user's scheduler."""
+    plan, final = solved.plan, (solved.cluster, solved.end, solved.outcome.placed)
+    tiers = [KnownTier(name=t.name, sense=t.sense, value=t.value, by=__version__) for t in plan.tiers]
+    unmet = unmet_soft_constraints(*final)
+    counts = (
+        *(plan.exposure.counts if plan.exposure else (0, 0)),
+        unmet.total - unmet.topology_spread,
+        excess(*final, soft_spread_constraints),  # with the profile's default constraints
+    )
+    for name, count in zip(SUITE_TIERS, counts, strict=True):
+        tiers.append(KnownTier(name=name, sense="min", value=count, by=__version__))
+    return Sample(tuple(tiers), decisions_of(plan), plan.stats.admissible)
