@@ -54,9 +54,8 @@ class ExternalScheduler:
     """A user's scheduler: a command, or a Python function that is pickled or named `MODULE:FUNCTION`.
 
     If it has `extensions` instead, it is greedy with those. It runs in `folder` if that exists on the worker.
-    A command that `is_binary` gets a control plane; it is built on kube-scheduler, unless it has a
-    `quiet_period`. Its pods get the `scheduler_name`, or else have their own `renamed`. `repeats` is the
-    number of runs on each round, if the user has set it.
+    A command that `is_binary` is built on kube-scheduler, and gets a control plane. `repeats` is the number
+    of runs on each round, if the user has set it.
     """
 
     name: str
@@ -65,11 +64,11 @@ class ExternalScheduler:
     command: tuple[str, ...] = ()
     function: bytes | str = ""
     extensions: tuple[bytes | str, ...] = ()
+    quiet_period: float | None = None  # set if the binary is any other program that reads KUBECONFIG
+    scheduler_name: str = ""  # the `schedulerName` that a binary sees in all pending pods
+    renamed: tuple[tuple[str, str], ...] = ()  # otherwise, the names that are replaced for it
     is_binary: bool = False
     repeats: int | None = None
-    quiet_period: float | None = None
-    scheduler_name: str = ""
-    renamed: tuple[tuple[str, str], ...] = ()
 
     @classmethod
     def of(

@@ -15,6 +15,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -37,6 +38,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -54,6 +56,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -71,6 +74,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -90,6 +94,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -111,6 +116,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -133,6 +139,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -156,6 +163,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -177,6 +185,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -198,6 +207,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -219,6 +229,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -240,6 +251,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -261,6 +273,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -282,6 +295,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -303,6 +317,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -324,6 +339,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -346,6 +362,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -374,6 +391,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -402,6 +420,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -426,6 +445,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -449,6 +469,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -473,6 +494,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -497,6 +519,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -521,6 +544,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -546,6 +570,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -569,6 +594,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -592,6 +618,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -613,6 +640,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -634,6 +662,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -655,6 +684,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -676,6 +706,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -697,6 +728,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -718,6 +750,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -739,6 +772,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -760,6 +794,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -781,6 +816,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -805,6 +841,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -829,6 +866,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -850,6 +888,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -871,6 +910,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 2, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -892,6 +932,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -913,6 +954,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -934,6 +976,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -955,6 +998,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -976,6 +1020,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -997,6 +1042,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1018,6 +1064,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1037,6 +1084,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1056,6 +1104,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1077,6 +1126,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1098,6 +1148,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.2.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1119,6 +1170,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1140,6 +1192,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1161,6 +1214,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1183,6 +1237,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 2, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1206,6 +1261,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1227,6 +1283,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1248,6 +1305,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1269,6 +1327,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1291,6 +1350,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 1, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1314,6 +1374,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:
@@ -1342,6 +1403,7 @@ instances:
     - {tier: "desiredCount", sense: min, value: 0, by: "0.1.0"}
     - {tier: "exposed[node]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "exposed[zone]", sense: min, value: 0, by: "0.4.0"}
+    - {tier: "evicted[all]", sense: min, value: 3, by: "0.4.0"}
     - {tier: "unmet[preferences]", sense: min, value: 0, by: "0.4.0"}
     - {tier: "unmet[spread]", sense: min, value: 0, by: "0.4.0"}
     greedy/plan:

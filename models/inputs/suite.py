@@ -27,7 +27,13 @@ EXPOSURE_TIERS: Final = ("exposed[node]", "exposed[zone]")
 PREFERENCE_TIERS: Final = ("unmet[preferences]", "unmet[spread]")
 """The unmet preferred affinities and PreferNoSchedule taints, and the pods beyond a soft maxSkew."""
 
-SUITE_TIERS: Final = (*EXPOSURE_TIERS, *PREFERENCE_TIERS)
+INDEPENDENT_TIERS: Final = ("evicted[all]", *PREFERENCE_TIERS)
+"""No gain in another of the `SUITE_TIERS` excuses a loss in these.
+
+`evicted[all]` also counts the victims that no level does, such as those of the preemptor's own priority.
+"""
+
+SUITE_TIERS: Final = (*EXPOSURE_TIERS, *INDEPENDENT_TIERS)
 """The last tiers of greedy and users' schedulers, which only suites have."""
 
 MAX_RUNS: Final = 60

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.inputs.suite import PREFERENCE_TIERS, SUITE_TIERS
+from ...models.inputs.suite import INDEPENDENT_TIERS, SUITE_TIERS
 from .judge import Difference
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def _deciding(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> tupl
     gain, doubtful = None, ""
     for position, tier in enumerate(tiers):
         before, now = (_costs(tier, position, runs) for runs in (recorded, current))
-        if gain and tier.name not in PREFERENCE_TIERS:
+        if gain and tier.name not in INDEPENDENT_TIERS:
             continue
         if _is_higher(before, now):
             return Difference(tier.name, is_worse=True), ""
@@ -82,7 +82,7 @@ def _is_doubtful(recorded: Sequence[float], current: Sequence[float]) -> bool:
 def first_significant(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> Difference | None:
     """Return the first tier that is worse or better beyond chance.
 
-    A gain in one of the `SUITE_TIERS` does not excuse a loss in the `PREFERENCE_TIERS`.
+    A gain in one of the `SUITE_TIERS` does not excuse a loss in the `INDEPENDENT_TIERS`.
     """
     return _deciding(tiers, recorded, current)[0]
 

@@ -61,6 +61,7 @@ def sample_from(solved: SolvedRound) -> Sample:
     unmet = unmet_soft_constraints(*final)
     counts = (
         *(plan.exposure.counts if plan.exposure else (0, 0)),
+        len(plan.evictions),
         unmet.total - unmet.topology_spread,
         excess(*final, soft_spread_constraints),  # with the profile's default constraints
     )

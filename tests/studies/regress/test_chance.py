@@ -88,5 +88,5 @@ def test_more_runs_catch_a_loss_in_four_of_five_runs_and_raise_few_false_alarms(
 
 def test_gain_in_exposure_or_preferences_does_not_excuse_a_loss_in_spread():
     tiers = [TIERS[0], *(KnownTier(name=name, sense="min", value=0, by="") for name in SUITE_TIERS)]
-    assert first_significant(tiers, [(5, 1, 1, 1, 0)], [(5, 0, 2, 0, 1)]) == ("unmet[spread]", True)
-    assert first_significant(tiers, [(5, 1, 1, 1, 0)], [(6, 1, 1, 1, 1)]) == ("a", False)
+    assert first_significant(tiers, [(5, 1, 1, 0, 1, 0)], [(5, 0, 2, 0, 0, 1)]) == ("unmet[spread]", True)
+    assert first_significant(tiers, [(5, 1, 1, 0, 1, 0)], [(6, 1, 1, 0, 1, 1)]) == ("a", False)

@@ -66,7 +66,7 @@ def record(*instances, code=0, command="cat mine.csv", **fields):
 
 
 def as_earlier_release():
-    KNOWN.write_text(re.sub(r"(?m)^.*(unmet\[|/skipped).*\n", "", KNOWN.read_text()))
+    KNOWN.write_text(re.sub(r"(?m)^.*(unmet\[|\[all|/skipped).*\n", "", KNOWN.read_text()))
 
 
 def test_scheduler_that_never_ran_fails_every_command(skipped):
@@ -114,6 +114,13 @@ def test_unmet_node_preference_fails():
     record()
     place("aabbbbccc")
     assert "worse unmet[preferences] 6 7" in regress("check", ".", code=1)
+
+
+def test_victim_of_equal_priority_counts():
+    write_round(pod("old", nodeName="a"))
+    record()
+    Path("mine.csv").write_text(Path("mine.csv").read_text() + "\nold,")
+    assert "worse evicted[all] 0 1" in regress("check", ".", code=1)
 
 
 def test_loss_in_eight_of_ten_runs_fails_even_if_the_first_two_are_good():

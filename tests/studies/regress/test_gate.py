@@ -89,7 +89,7 @@ def test_stacked_replicas_fail_but_an_old_record_keeps_its_verdict_until_updated
     )
     assert {pod["workload"].split()[0] for pod in mine["pods"]} == {"ReplicaSet"}
     known = Path("best-known.yaml")
-    known.write_text(re.sub(r"(?m)^(.*(exposed|unmet)\[|.*/plan:|      ).*\n", "", known.read_text()))
+    known.write_text(re.sub(r"(?m)^(.*(exposed\[|unmet\[|\[all)|.*/plan:|      ).*\n", "", known.read_text()))
     assert check()["mine"]["verdict"] == "equal"
     place("p,a q,b")
     run("regress", "run", ".", "--update")
