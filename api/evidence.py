@@ -37,7 +37,7 @@ def unused_file(folder: str, instance: str, scheduler: str, extension: str) -> P
 def with_logs(regression: Regression, solved: SolvedSuite, folder: str | None) -> Regression:
     """Write the log of each scheduler that failed or got worse, by default to a new temporary folder."""
     logs = []
-    for item in regression.instances:
+    for item in () if regression.interrupted else regression.instances:
         if (result := solved.results.get(item.instance)) is None:
             continue
         losers = [each.scheduler for each in item.rounds if each.verdict in ("worse", "contradiction")]

@@ -64,7 +64,8 @@ def written_documents(snapshot: Snapshot) -> dict[Identity, Manifest] | None:
     if (documents := _READ[source]) is None:
         return None
     current = objects_of(snapshot)
-    outdated = {key for key, item in objects_of(source.loaded).items() if current.get(key) != item}
+    pairs = ((key, item, current.get(key)) for key, item in objects_of(source.loaded).items())
+    outdated = {key for key, before, now in pairs if now is not before and now != before}
     return {key: document for key, document in documents.items() if key not in outdated}
 
 

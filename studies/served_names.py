@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .external import ExternalScheduler
 
 ANY_NAME: Final = "*"
-"""Stands for the names of a program, which only the program knows."""
+"""Stands for all names: a program's are unknown, and a binary may get all pods under one name."""
 
 
 def served_names(schedulers: Iterable[ExternalScheduler]) -> tuple[str, ...]:
@@ -26,7 +26,8 @@ def served_names(schedulers: Iterable[ExternalScheduler]) -> tuple[str, ...]:
     names: set[str] = set()
     for each in schedulers:
         if each.is_binary:
-            names.update([ANY_NAME] if each.quiet_period else profile_names_in(each.command, each.folder))
+            takes_all = each.quiet_period or each.scheduler_name
+            names.update([ANY_NAME] if takes_all else profile_names_in(each.command, each.folder))
     return tuple(sorted(names - {DEFAULT_PROFILE}))
 
 

@@ -196,7 +196,8 @@ def _entry(item: KubeObject, document: Manifest | None, snapshot: Snapshot) -> E
         manifest["status"] = rebuilt["status"]
     elif item.kind in ("Pod", "PodGroup", "CompositePodGroup"):
         admitted = {"priority", "preemptionPolicy", "schedulingGroup"} & rebuilt["spec"].keys()
-        manifest["spec"] = (manifest.get("spec") or {}) | {key: rebuilt["spec"][key] for key in admitted}
+        spec = manifest.get("spec") or {}
+        manifest["spec"] = spec | {key: rebuilt["spec"][key] for key in admitted if spec.get(key) is None}
     return Entry(manifest, rebuilt, is_required=True)
 
 

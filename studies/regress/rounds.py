@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Literal
 
-from ...models.inputs.suite import SUITE_TIERS, KnownInstance
+from ...models.inputs.suite import KnownInstance
 from ...models.results.regress import JudgedInstance, JudgedRound
 from ...models.results.study import GIVEN
 from .chance import first_significant, tier_in_doubt
@@ -191,10 +191,9 @@ def _judge_scheduler(
     version: str,
     bounds: Sequence[ConditionalBound],
 ) -> JudgedRound:
-    names = [tier.name for tier in recorded.tiers]
-    # A record of an earlier release lacks the last tiers, and keeps its verdict until it is updated.
-    tiers = [t for t in current.tiers if t.name in names or t.name not in SUITE_TIERS or not names]
-    has_same_tiers = names == [tier.name for tier in tiers]
+    current = current.comparable_with(recorded)
+    tiers = current.tiers
+    has_same_tiers = [tier.name for tier in recorded.tiers] == [tier.name for tier in tiers]
     is_repeated = max(len(recorded.runs), len(current.runs)) > 1 and has_same_tiers
 
     def beyond_chance(*_: Sequence[KnownTier]) -> Difference | None:

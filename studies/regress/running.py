@@ -206,8 +206,9 @@ def _repeated(
         result.logs.pop(scheduler.name, None)
         sample = _simulated(task, scheduler) if task.round.scenario else _scored(task, scheduler, result)
         trials.append((sample, result.logs.get(scheduler.name, b"")))
-        tiers, runs = sample.tiers[: len(recorded.tiers)], [each.runs[0] for each, _ in trials]
-        if repeats == 1 or not tiers or [t.name for t in recorded.tiers] != [t.name for t in tiers]:
+        tiers = sample.comparable_with(recorded).tiers
+        runs = [each.comparable_with(recorded).runs[0] for each, _ in trials]
+        if repeats == 1 or [t.name for t in recorded.tiers] != [t.name for t in tiers]:
             continue
         is_complete = len(recorded.runs) >= repeats and len(tiers) == len(sample.tiers)
         if len(trials) == planned and tier_in_doubt(tiers, recorded.runs, runs):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ... import __version__
@@ -40,6 +42,13 @@ class Sample(NamedTuple):
     def costs(self) -> tuple[float, ...]:
         """A sort key that is smallest for the best result."""
         return tuple(-tier.value if tier.sense == "max" else tier.value for tier in self.tiers)
+
+    def comparable_with(self, recorded: Sample) -> Sample:
+        """Drop the last tiers that a record of an earlier release lacks, so that it keeps its verdict."""
+        names = {tier.name for tier in recorded.tiers}
+        kept = [not names or tier.name in names or tier.name not in SUITE_TIERS for tier in self.tiers]
+        plan = self.plan and replace(self.plan, runs=tuple((*compress(r, kept),) for r in self.plan.runs))
+        return self._replace(tiers=tuple(compress(self.tiers, kept)), plan=plan)
 
     def range_of(self, position: int) -> tuple[float, float]:
         """Return the smallest and largest value of a tier."""
