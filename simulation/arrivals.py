@@ -41,14 +41,14 @@ class ArrivalStreams:
         self._schedule_next(jobs, self._world.clock.now, stream.on_eviction)
 
     def _next_templates(self, table: JobTable, start: int) -> Iterator[Pod]:
-        """Yield the distinct templates of a table's next single pods."""
+        """Yield the distinct templates of a table's next jobs: enough to outweigh the cost of a rebuild."""
+        index = self._world.index
         first = bisect_left(table.jobs, self._world.clock.now - start, key=table.arrival_time)
-        templates = {
-            id(job.pod): job.pod for job in table.jobs[first : first + _FORECAST_JOBS] if job.size == 1
-        }
-        # Gangs rebuild the index anyway, so larger indexes would only slow them down.
-        has_gangs = any(job.size > 1 for job in table.jobs[first : first + _FORECAST_JOBS // 50])
-        return self._world.as_admitted(() if has_gangs else templates.values())
+        jobs = table.jobs[first : first + max(_FORECAST_JOBS, len(index))]
+        # If gangs rebuild the index anyway, a larger one would only slow them down.
+        if index.has_groups and any(job.size > 1 for job in jobs[: _FORECAST_JOBS // 50]):
+            jobs = ()
+        return self._world.as_admitted({id(job.pod): job.pod for job in jobs}.values())
 
     def _seeds(self, *description: str | float) -> np.random.SeedSequence:
         """Identify a stream by its content, so that adding another stream does not change it.

@@ -174,8 +174,8 @@ class Autoscaler:
 
     def _unschedulable_pods(self) -> list[Pod]:
         pods = []
-        for item in (*self._world.queue.unschedulable, *self._world.queue.backoff, *self._world.queue.active):
-            pod = self._world.pod(item.key, item.uid)
+        for queued in self._world.queue.waiting_pods():
+            pod = self._world.pod(queued.key, queued.metadata.uid)
             scheduled = pod.condition("PodScheduled") if pod is not None else None
             if (
                 pod is not None

@@ -113,7 +113,7 @@ class Simulation:
         wake = self._scheduler.wake
         while True:
             # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
-            periodic = next_work(queue) if queue.has_waiting else None  # (time, name), or None
+            periodic = next_work(queue)  # (time, name), or None
             time = agenda.next_time
             if periodic is not None and (time is None or periodic[0] < time):
                 time = periodic[0]
@@ -127,6 +127,7 @@ class Simulation:
                 do(queue, periodic[1])
                 periodic = next_work(queue)
             agenda.run_due()
+            world.horizon = self._horizon(end)
             wake()
             if progress is not None and self.events % _EVENTS_PER_REPORT == 0:
                 progress(min(clock.now, duration) / SECOND)
@@ -135,6 +136,14 @@ class Simulation:
         self.tier_samples.take_before(end + 1)
         clock.now = end
         return self.record
+
+    def _horizon(self, end: int) -> int:
+        """Return a time before which the run does not end unless something changes."""
+        jobs = self.world.jobs
+        if jobs.n_placed:
+            return end + 1
+        stalled = jobs.last_change + _STALLED_AFTER if jobs.n_queued else 0
+        return min(end, max(self.scenario.duration, stalled)) + 1
 
     def _has_settled(self) -> bool:
         """Whether more time would let no more jobs end."""

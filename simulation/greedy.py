@@ -9,9 +9,9 @@ from ..framework.queue.queued_pod import QueuedPod
 from ..models.inputs.scenario import Delays
 from .agenda import NORMAL
 from .effects import Effects
-from .groups import GroupScheduler
+from .groups import GroupDecision, GroupScheduler
 from .live_cluster import LiveCluster, LiveState
-from .retries import Rejection, Retries
+from .retries import Attempt, Retries
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -27,7 +27,7 @@ class GreedyScheduler:
     ----------
     effects : Effects
     repeats : bool
-        Whether to skip the cycles of pods that still fit nowhere (`retries`), which changes no result.
+        Whether to skip the cycles that cannot have a new outcome (`retries`), which changes no result.
     """
 
     def __init__(self, effects: Effects, *, repeats: bool = True) -> None:
@@ -48,13 +48,14 @@ class GreedyScheduler:
         """Start a cycle if none is running and a pod is to be tried."""
         if self._busy:
             return
-        rejection = self._retries.repeat_until_next_event()
+        repeat = self._retries.repeat_until_next_event()
         popped = self._world.queue.pop()
         if popped is None:
             return
         self._busy = True
-        if rejection is not None:
-            self._end_cycle(self._retries.reject, popped.item, rejection)
+        if repeat is not None:
+            self._groups.pop_members(popped.item)
+            self._end_cycle(self._retries.reject, repeat)
         elif self._groups.name(popped.item.pod) is None:
             self._schedule_pod(popped.item)
         else:
@@ -68,7 +69,8 @@ class GreedyScheduler:
             # A group that awaits its victims is retried at once, so time must pass or they never go.
             preempts = any(member.outcome == "nominated" for member in decision.members)
             delay = self._world.delays.cycle or (Delays().cycle if preempts else 0)
-            self._world.agenda.after(delay, self._apply, NORMAL, self._groups.apply, (decision,))
+            attempt = self._retries.of_group(decision) if self._repeats else None
+            self._world.agenda.after(delay, self._apply, NORMAL, self._end_group_cycle, (decision, attempt))
 
     def _schedule_pod(self, item: QueuedPod) -> None:
         """Run a pod's cycle now, and schedule the effect of its outcome for the end of the cycle."""
@@ -94,8 +96,9 @@ class GreedyScheduler:
             world.record.metrics.victims.observe(len(victims))
             self._end_cycle(self._effects.nominate, item, node, victims, plugins, message)
         else:
-            rejection = self._retries.rejection(item, cycle, plugins, message) if self._repeats else None
-            self._end_cycle(self._reject, item, plugins, message, cycle, rejection)
+            may_repeat = self._repeats and self._groups.name(item.pod) is None
+            attempt = self._retries.of_pod(item, cycle, plugins, message) if may_repeat else None
+            self._end_cycle(self._reject, item, plugins, message, cycle, attempt)
 
     def _describe_failure(self, cluster: LiveCluster, i: int, cycle: Cycle) -> tuple[str, frozenset[str]]:
         """Return the message and the rejecting plugins of pod i's failed cycle, cached if the cycle is."""
@@ -147,17 +150,21 @@ class GreedyScheduler:
         elif self._effects.reserve([(item, node)]):
             self._effects.bind(item, node, cycle.allocations)
 
+    def _end_group_cycle(self, decision: GroupDecision, attempt: Attempt | None) -> None:
+        attempt = self._retries.if_unchanged(attempt)
+        self._groups.apply(decision)
+        self._retries.remember(attempt)
+
     def _reject(
         self,
         item: QueuedPod,
         plugins: frozenset[str],
         message: str,
         cycle: Cycle,
-        rejection: Rejection | None,
+        attempt: Attempt | None,
     ) -> None:
-        is_unchanged = self._world.pod(item.key) is item.pod
+        attempt = self._retries.if_unchanged(attempt)
         if cycle.deallocated:
             self._effects.claims.deallocate(cycle.deallocated)
         self._effects.reject(item, plugins, message, keeps_nomination=cycle.keeps_nomination)
-        if rejection is not None and is_unchanged:
-            self._world.queue.remember(item, rejection)
+        self._retries.remember(attempt)

@@ -1,7 +1,8 @@
 """Simulate the scheduling cycle of a pod group, or of a tree of groups, which is tried as a unit.
 
 Popping one member also pops the others from any queue, even during their backoff. The cycle is that of
-`framework.workload`, run on a separate index, and each member's outcome is applied when the cycle ends.
+`framework.workload`, run on the index that `group_index` chooses. Each member's outcome is applied when the
+cycle ends.
 
 The members of a group that does not fit wait for the events of the plugins that may have kept it out
 (`group_rejectors`), and the first to be requeued pops the rest. In kube-scheduler 1.36, a member without a
@@ -18,10 +19,9 @@ Source: kube-scheduler 1.36.2 schedule_one_podgroup.go.
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field
 from typing import Final
 
-from ..framework.build import build_cluster
 from ..framework.cycle.cycle import Cycle
 from ..framework.cycle.pdb_tracker import PdbTracker
 from ..framework.dra.allocation import Allocation
@@ -30,17 +30,17 @@ from ..framework.index.cluster import Cluster
 from ..framework.index.group_names import GroupName, UnitName, group_name, parent_of
 from ..framework.queue.clock import SECOND
 from ..framework.queue.queued_pod import QueuedPod
-from ..framework.rules.supported import require_supported
+from ..framework.state.state import State
 from ..framework.workload.cycle import schedule_group
-from ..framework.workload.outcome import MemberOutcome
-from ..framework.workload.units import group_in_cycle, initial_state
+from ..framework.workload.outcome import GroupCycle, MemberOutcome
 from ..models.kubernetes.meta import Condition, KubeObject
-from ..models.kubernetes.pod import Pod, PodSchedulingGate
+from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.policy import PodDisruptionBudget
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..models.lifecycle.owners import with_spec, with_status
+from ..models.lifecycle.owners import with_status
 from ..models.snapshot import Snapshot
 from .effects import Effects
+from .group_index import live_index, separate_index
 from .listeners import PodLocation
 from .rejectors import group_rejectors
 from .snapshots import snapshot_of_store
@@ -49,14 +49,12 @@ from .world import World, with_condition
 _RETRY_NOTE_THRESHOLD: Final = 100
 """The number of cycles of one group within one second that triggers a note."""
 
-_GATE: Final = PodSchedulingGate(name="simulate.kubestow/held")
-
 _COMPOSITE_CONDITION: Final = "CompositePodGroupInitiallyScheduled"
 _NOT_PLACED: Final = Condition(type="PodGroupScheduled", status="False", reason="Unschedulable")
 
 
 @dataclass(frozen=True, slots=True)
-class _MemberDecision:
+class MemberDecision:
     """A cycle's decision for one member.
 
     `plugins` are those that rejected it, and `deallocated` is the key of a claim to deallocate, or empty.
@@ -82,7 +80,7 @@ class GroupDecision:
     name : GroupName or TreeName
     items : tuple of QueuedPod
         All members that were popped.
-    members : tuple of _MemberDecision
+    members : tuple of MemberDecision
         Those of them that were tried.
     victims : tuple of (Pod, Pod)
         The victims, each with its preemptor.
@@ -90,14 +88,19 @@ class GroupDecision:
         The group's new condition; None if too few members were left to run a cycle.
     awaited : frozenset of str
         The plugins whose events retry the group, besides those that rejected a member.
+    placement_counts : Counter
+        Its part of `Metrics.placements`.
+    cycle : GroupCycle or None
     """
 
     name: UnitName
     items: tuple[QueuedPod, ...]
-    members: tuple[_MemberDecision, ...]
+    members: tuple[MemberDecision, ...]
     victims: tuple[tuple[Pod, Pod], ...]
     condition: Condition | None
     awaited: frozenset[str] = frozenset()
+    placement_counts: Counter[str] = field(default_factory=Counter)
+    cycle: GroupCycle | None = None
 
 
 class GroupScheduler:
@@ -161,30 +164,26 @@ class GroupScheduler:
         """
         name = self.name(item.pod)
         assert name is not None
-        world, snapshot = self._world, self.snapshot()
+        world = self._world
         items = {queued.key: queued for queued in self.pop_members(item)}
-        unit_groups = frozenset(self._trees.groups(name))
-        # A pod that is gated for another reason counts as a member, but is not tried.
-        pods = tuple(
-            _gated(pod) if pod.key not in items and group_name(pod) in unit_groups else pod
-            for pod in snapshot.pods
+        cluster, state, group, pdb_tracker = live_index(world, self._disruptions, name, items) or (
+            separate_index(self.snapshot(), frozenset(self._trees.groups(name)), items, item.key)
         )
-        cluster = build_cluster(replace(snapshot, pods=pods))
-        require_supported(cluster)
-        i = cluster.pod_index.get(item.key)
-        group = None if i is None else group_in_cycle(cluster, i)
         if group is None:  # the release has no group cycle for such a group, so requeue the other members
             for key, queued in items.items():
                 if key != item.key:
                     world.queue.fail(queued)
             return None
         self._count_cycle(name)
-        state, pdb_tracker = initial_state(cluster), PdbTracker(cluster)
         cycle = schedule_group(cluster, state, group, pdb_tracker)
         if cycle is None:  # no member is left to place, or there are too few
             return GroupDecision(name, tuple(items.values()), members=(), victims=(), condition=None)
-        members = [_member_decision(cluster, member, items) for member in cycle.members(state, pdb_tracker)]
-        world.record.metrics.placements.update(cycle.variant.placement_counts)
+        members = [
+            _member_decision(cluster, member, items) for member in _outcomes(cycle, state, pdb_tracker)
+        ]
+        placement_counts = cycle.variant.placement_counts.copy()
+        cycle.variant.placement_counts.clear()
+        world.record.metrics.placements.update(placement_counts)
         victims = tuple(
             (cluster.pods[victim].pod, cluster.pods[preemptor].pod) for victim, preemptor in cycle.evictions()
         )
@@ -202,8 +201,12 @@ class GroupScheduler:
         if not cycle.error and "nominated" not in outcomes and "unschedulable" in outcomes:
             variant = cycle.variant
             withholding = (p for p in (*variant.generators, *variant.states) if p in variant.custom_plugins)
-            awaited = group_rejectors(cluster, state, cycle.info.pods).union(p.name for p in withholding)
-        return GroupDecision(name, tuple(items.values()), tuple(members), victims, condition, awaited)
+            awaited = group_rejectors(cluster, state, cycle.info.pods, group).union(
+                p.name for p in withholding
+            )
+        return GroupDecision(
+            name, tuple(items.values()), tuple(members), victims, condition, awaited, placement_counts, cycle
+        )
 
     def apply(self, decision: GroupDecision) -> None:
         """Apply a decision: bind, nominate and requeue members, write the condition, and evict."""
@@ -294,10 +297,17 @@ class GroupScheduler:
             )
 
 
-def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, QueuedPod]) -> _MemberDecision:
+def _outcomes(cycle: GroupCycle, state: State, pdb_tracker: PdbTracker) -> Iterable[MemberOutcome]:
+    """Return the members' outcomes. Only the messages of those that are not bound need a second run."""
+    if cycle.placed and all(each.outcome == "bound" for each in cycle.outcomes()):
+        return (MemberOutcome(each, "", "", "") for each in cycle.outcomes())
+    return cycle.members(state, pdb_tracker)
+
+
+def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, QueuedPod]) -> MemberDecision:
     """Convert a member's outcome from indices to names; `items` holds the popped pods by key."""
     pod_cycle = member.cycle
-    return _MemberDecision(
+    return MemberDecision(
         item=items[cluster.pods[pod_cycle.pod].key],
         outcome=pod_cycle.outcome,
         node=cluster.node_names[pod_cycle.node] if pod_cycle.node >= 0 else "",
@@ -313,13 +323,6 @@ def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, Q
 
 def _rejecting_plugins(pod_cycle: Cycle) -> frozenset[str]:
     return frozenset() if pod_cycle.error or pod_cycle.result is None else frozenset(pod_cycle.result.plugins)
-
-
-def _gated(pod: Pod) -> Pod:
-    """Return a pending pod with a scheduling gate, so that the cycle does not try it."""
-    if pod.spec.node_name or pod.spec.scheduling_gates:
-        return pod
-    return with_spec(pod, scheduling_gates=(_GATE,))
 
 
 # -- conditions of groups --

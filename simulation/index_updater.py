@@ -5,6 +5,8 @@ of *slots*, each for pods of one *shape*, meaning that no scheduling rule can di
 takes a free slot of its shape. If there is none, that shape's slots are doubled, which keeps the amortised
 cost of an arrival constant. A pod of a new shape causes a rebuild of the index.
 
+Every pod group would be a new shape, so the index has groups only if a single pod's cycle may read them.
+
 The index is *stale* if it needs such a rebuild. A *dirty* pod or node has a change that is not applied yet.
 """
 
@@ -24,6 +26,7 @@ from ..framework.definitions.releases import RELEASES
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
+from ..framework.index.group_names import GroupName, group_name
 from ..framework.index.podinfo import EARLIEST, PodInfo, terminates_by_preemption
 from ..framework.state.state import NO_ALLOCATIONS
 from ..models.kubernetes.meta import KubeObject
@@ -81,6 +84,10 @@ class IndexUpdater:
         How often the index was rebuilt.
     revision : int
         Increases whenever nodes change or the index is rebuilt, and with users' plugins at every change.
+    group_revision : int
+        Increases whenever a group is added or deleted, or its spec changes.
+    has_groups : bool
+        Whether the index has the pod groups. If not, each group has the priority of its members.
     """
 
     def __init__(self, objects: ObjectStore, base: Snapshot, now: Callable[[], datetime]) -> None:
@@ -107,6 +114,8 @@ class IndexUpdater:
         self.forecasts: list[Callable[[], Iterable[Pod]]] = []
         self.rebuilds = 0
         self.revision = 0
+        self.group_revision = 0
+        self.has_groups = self._needs_groups = self.has_custom_plugins or bool(base.quotas)
 
     # -- queries ------------------------------------------------------------
 
@@ -135,6 +144,13 @@ class IndexUpdater:
         """Return a pod's index; `KeyError` if it does not affect scheduling."""
         return self._slots.by_pod[key].index
 
+    def shape_of(self, key: str) -> Hashable:
+        """Return the shape of a pod in the index."""
+        return self._slots.by_pod[key].shape_slots.shape
+
+    def __len__(self) -> int:
+        return len(self._slots)
+
     def is_indexed(self, key: str) -> bool:
         """Whether a pod is in the index; finished pods and pods of removed nodes are not."""
         return key in self._slots.by_pod
@@ -160,8 +176,27 @@ class IndexUpdater:
         elif item is not None and item.kind in _INDEXED:
             # A group's status does not affect pods that are scheduled individually.
             only_group_status = _is_group(old) and _is_group(new) and old.spec == new.spec
-            if not only_group_status:
-                self._stale = True
+            if only_group_status:
+                return
+            self.group_revision += _is_group(item)
+            if isinstance(new, PodGroup):
+                members = self._objects.members(GroupName(new.namespace, "", new.name, ""))
+                self._check_group(new, members)
+            self._needs_groups |= isinstance(item, CompositePodGroup)
+            self._stale |= self.has_groups or self._needs_groups or not isinstance(item, PodGroup)
+
+    def _check_group(self, group: PodGroup, members: Iterable[Pod]) -> None:
+        """Note if a group has more effect on other pods than its members have by themselves."""
+        priority = group.spec.priority or 0
+        if group.spec.resource_claims or any(pod.priority != priority for pod in members):
+            self._needs_groups = True
+
+    def _check_member(self, pod: Pod) -> None:
+        if not self._needs_groups and (name := group_name(pod)) is not None:
+            if name.workload:
+                self._needs_groups = True
+            elif (group := self._objects.get(PodGroup, name.key)) is not None:
+                self._check_group(group, (pod,))
 
     def set_allocations(self, key: str, allocations: Mapping[str, Allocation]) -> None:
         """Record the device allocations of a pod that is about to be bound."""
@@ -257,7 +292,8 @@ class IndexUpdater:
                 self._release_slot(state, key, slot)
         # Assign slots last, so that those released above can be reused.
         for key, pod, shape in without_slot:
-            shape_slots = self._slots.of_shape(shape)
+            self._check_member(pod)
+            shape_slots = None if self._needs_groups > self.has_groups else self._slots.of_shape(shape)
             if shape_slots is None or not (shape_slots.free or self._add_slots(cluster, state, shape_slots)):
                 self._stale = True
                 return
@@ -400,6 +436,13 @@ class IndexUpdater:
         self.rebuilds += 1
         self.revision += 1
         live = [pod for pod in self._objects.all(Pod) if self._affects_scheduling(pod)]
+        forecast = [pod for each in self.forecasts for pod in each()]
+        for pod in live:
+            self._check_member(pod)
+        evicts_groups = RELEASES[self._base.kube_version].enabling(self._gates.on).whole_groups
+        has_victims = len({pod.priority for pod in (*live, *forecast)}) > 1
+        self.has_groups = self._needs_groups or (evicts_groups and has_victims)
+        self.shapes.distinguish_groups(on=self.has_groups)
         shapes = [self.shapes.of(pod) for pod in live]
         self.shapes.retain(live)
         counts = Counter(shapes)
@@ -412,7 +455,7 @@ class IndexUpdater:
         for shape, n_pods in counts.items():
             if n_pods > 1:
                 spare_shapes += [shape] * n_pods
-        for pod in (pod for forecast in self.forecasts for pod in forecast()):
+        for pod in forecast:
             if (shape := self.shapes.of(pod)) not in first_of_shape:
                 first_of_shape[shape] = pod
                 spare_shapes.append(shape)
@@ -423,6 +466,8 @@ class IndexUpdater:
             with_status(budget, disrupted_pods={}) for budget in self._objects.all(PodDisruptionBudget)
         )
         snapshot = snapshot_of_store(self._objects, self._base, self._now(), pod_disruption_budgets=uncharged)
+        if not self.has_groups:
+            snapshot, slot_pods = replace(snapshot, pod_groups=()), _without_groups(slot_pods)
         cluster = LiveCluster(replace(snapshot, pods=tuple(slot_pods)))
         classify(cluster)
         state = LiveState(cluster)
@@ -455,6 +500,10 @@ def _same_spec(old: PodDisruptionBudget, new: KubeObject) -> bool:
 
 def _is_group(item: KubeObject | None) -> TypeGuard[PodGroup | CompositePodGroup]:
     return isinstance(item, (PodGroup, CompositePodGroup))
+
+
+def _without_groups(pods: Iterable[Pod]) -> list[Pod]:
+    return [with_spec(pod, scheduling_group=None) if pod.spec.scheduling_group else pod for pod in pods]
 
 
 def _unbound(pod: Pod) -> Pod:

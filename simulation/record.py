@@ -71,7 +71,12 @@ class Record:
     def write(self, event: str, **fields: Any) -> None:
         """Write an entry of the log."""
         if self.sink is not None:
-            self.sink({"t": round(self._clock.now / SECOND, 9), "event": event, **fields})
+            self.write_at(self._clock.now, event, **fields)
+
+    def write_at(self, time: int, event: str, **fields: Any) -> None:
+        """Write an entry with a later time than the clock's."""
+        if self.sink is not None:
+            self.sink({"t": round(time / SECOND, 9), "event": event, **fields})
 
     def note(self, text: str) -> None:
         """Add a note about the run, unless it is already present."""

@@ -6,7 +6,7 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
 from ..framework.index.cluster import Cluster
 from ..framework.plugins.base import Scope
-from ..framework.rules.groups import group_of
+from ..framework.rules.groups import Group, group_of
 from ..framework.state.state import State
 
 
@@ -20,13 +20,18 @@ def possible_rejectors(cluster: Cluster, state: State, pods: Iterable[int]) -> f
     return frozenset(plugins)
 
 
-def group_rejectors(cluster: Cluster, state: State, members: Iterable[int]) -> frozenset[str]:
-    """Return the plugins whose events may let a group fit, in whichever placement and order it was tried."""
+def group_rejectors(
+    cluster: Cluster, state: State, members: Iterable[int], unit: Group | None = None
+) -> frozenset[str]:
+    """Return the plugins whose events may let a group fit, in whichever placement and order it was tried.
+
+    `unit` is needed if the cluster has no groups.
+    """
     pods = list(members)
     plugins = set(possible_rejectors(cluster, state, pods))
     if cluster.gates.enabled(names.GANG_SCHEDULING):
         plugins.add(names.GANG_SCHEDULING)  # its `minCount` may drop
-    groups = (group_of(cluster, i) for i in pods)
+    groups = (group_of(cluster, i) or unit for i in pods)
     if any(group is not None and (group.topology_keys or group.parent) for group in groups):
         plugins.add(names.TOPOLOGY_PLACEMENT)
     return frozenset(plugins)

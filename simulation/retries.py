@@ -1,183 +1,333 @@
-"""Repeat the failed attempts of pods that still fit nowhere, without running their cycles.
+"""Skip the cycles of pods and groups that cannot have a new outcome.
 
-Every deletion wakes all pods that lack resources, so in a full cluster nearly all attempts are such repeats.
-A `Rejection` is what the last attempt of a class of equivalent pods recorded. It is confirmed once for each
-state of the cluster, by a real cycle or by a proof that no node has the resources, and then holds for all
-pods of the class. Bindings, times and counts are the same as with a cycle for each attempt.
+Every deletion wakes all pods that lack resources, so in a full cluster nearly all attempts are repeats. A
+`Rejection` is what the last attempt of equivalent pods or groups recorded. It is confirmed once for each
+state of the cluster, by a real cycle or by counting resources (`shortages`), and then holds for all of them.
+The queue repeats their attempts (`framework.queue.repeats`), with the same bindings, times, counts and log.
 """
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
+from weakref import WeakValueDictionary
 
-from ..framework.cycle.group_victims import nodes_with_atomic_groups
-from ..framework.cycle.hopeless import is_hopeless
-from ..framework.cycle.runtime import framework_for
-from ..framework.plugins.base import StaticFilter
-from ..framework.plugins.node_resources_fit import any_shortage
-from ..framework.queue.clock import SECOND, floor_to_second
+from ..framework.definitions import names
+from ..framework.hints.registry import CUSTOM_HINTS
 from ..framework.queue.queued_pod import Verdict
-from ..framework.queue.repeats import Repeats
+from ..framework.queue.repeats import Repeater
 from ..framework.rules.budgets import budgets
+from ..framework.workload.interfaces import CUSTOM_PLACEMENT_PLUGINS
+from ..framework.workload.v1_36.outcome import GroupCycleResult
 from .effects import UNSCHEDULABLE, is_guarded
+from .shortages import Demand, Shortages, lowest_running_priority
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable
+    from collections.abc import Hashable, Mapping, Sequence
 
     from ..framework.cycle.cycle import Cycle
+    from ..framework.definitions.arrays import Ints
     from ..framework.queue.queued_pod import QueuedPod
+    from ..models.kubernetes.pod import Pod
     from .effects import Effects
+    from .groups import GroupDecision
     from .live_cluster import LiveCluster, LiveState
 
 
-@dataclass(slots=True, eq=False)
+class _Failure(NamedTuple):
+    """The plugins that rejected a pod, and its message."""
+
+    plugins: frozenset[str]
+    message: str
+
+
+class _Gang(NamedTuple):
+    """What a gang's failure depends on, besides its demand. `domains` has the nodes of each placement."""
+
+    quorum: int
+    domains: Sequence[Ints]
+    priority: int
+    has_victims: bool
+
+
+@dataclass(eq=False)
 class Rejection(Verdict):
     """The outcome of a failed attempt.
 
     Attributes
     ----------
-    tries_preemption, is_guarded : bool
-        Whether the attempt counts as one to preempt, and as one that a guard stopped.
-    filters : tuple or None
-        The filters that ran, if only a lack of resources can change their result and the message is not read.
-    revision : int
-        That of the index in which its class has its number.
+    rejectors : tuple
+        For each pod, the plugins whose events retry it.
+    tries_preemption, n_guarded : int
+        What it adds to the attempts to preempt, and to those that a guard stopped.
+    failures : tuple of _Failure
+        Those of the last real cycle, for the log.
+    rejections, placements : mapping
+        What it adds to these metrics.
+    state : int
+        The number of the state for which `is_confirmed` is known.
+    demand, gang, revision
+        What confirms it without a cycle, and in which revision of the index.
     """
 
-    tries_preemption: bool = False
-    is_guarded: bool = False
-    filters: tuple[object, ...] | None = None
-    revision: int = 0
+    rejectors: tuple[frozenset[str], ...]
+    is_group: bool
+    tries_preemption: int
+    n_guarded: int
+    failures: tuple[_Failure, ...]
+    rejections: Mapping[str, int]
+    placements: Mapping[str, int]
+    state: int = -1
+    is_confirmed: bool = False
+    demand: Demand | None = None
+    gang: _Gang | None = None
+    revision: int = -1
+
+
+class Attempt(NamedTuple):
+    """An attempt that is going to fail, with the versions of its pods and of the groups when it began."""
+
+    rejection: Rejection
+    items: Sequence[QueuedPod]
+    pods: Sequence[Pod]
+    group_revision: int
 
 
 class Retries:
     """Remembers rejections, and repeats them."""
 
     def __init__(self, effects: Effects) -> None:
-        self._world = effects.world
+        self._world = world = effects.world
         self._disruptions = effects.disruptions
-        self._rejections: dict[Hashable, Rejection] = {}  # those of the current revision
-        self._revision = -1
-        self._state_key: Hashable = None
-        self._confirmed: dict[Verdict, bool] = {}  # whether each holds in the state of `_state_key`
+        self._repeater = Repeater(world.queue, self, world.delays.cycle)
+        # Users' plugins may read anything, including the time.
+        self._is_opaque = bool(world.index.has_custom_plugins or CUSTOM_HINTS or CUSTOM_PLACEMENT_PLUGINS)
+        self._rejections: WeakValueDictionary[Hashable, Rejection] = WeakValueDictionary()
+        self._state_key: tuple[object, ...] = (None,)
+        self._state_number = 0
+        self._live: tuple[LiveCluster, LiveState, Shortages] | None = None
+        self._is_current = False
 
-    def rejection(
-        self, item: QueuedPod, cycle: Cycle, plugins: frozenset[str], message: str
-    ) -> Rejection | None:
-        """Return the rejection of a cycle that has just failed; None if the next one has to run in full."""
-        world, pod = self._world, item.pod
-        if world.index.has_custom_plugins or world.record.sink is not None or not plugins:
+    # -- real cycles ------------------------------------------------------------
+
+    def of_pod(self, item: QueuedPod, cycle: Cycle, plugins: frozenset[str], message: str) -> Attempt | None:
+        """Describe a pod's cycle that has just failed; None if the next one has to run in full."""
+        if not plugins or cycle.deallocated or not self._may_repeat(item.pod):
             return None
-        if pod.status.nominated_node_name or pod.spec.scheduling_group or pod.spec.workload_ref:
-            return None
-        if pod.spec.resource_claims or cycle.deallocated:
-            return None
-        if world.index.shapes.may_fall_back(pod) or world.queue.heeds_own_status(item, plugins):
-            return None
-        cluster, state = self._current()
-        if self._revision != world.index.revision:
-            self._revision, self._rejections = world.index.revision, {}
-        # A new message changes the pod, which makes its controller and its budgets act.
-        read_message = message if pod.metadata.owner_references or budgets(cluster) else None
+        cluster, state, shortages = self._refresh()
         tries_preemption = cycle.preemption is not None and not cycle.preemption.ineligible
-        filters = (
-            None if read_message or is_guarded(message) else _resource_filters(cluster, state, cycle.pod)
+        failures = (_Failure(plugins, message),)
+        rejection = Rejection(
+            (plugins,), False, tries_preemption, is_guarded(message), failures, dict.fromkeys(plugins, 1), {}
         )
-        key = (
-            cluster.pods[cycle.pod].cls,
-            plugins,
-            tries_preemption,
-            is_guarded(message),
-            read_message,
-            filters,
-        )
-        rejection = self._rejections.get(key)
-        if rejection is None:
-            rejection = Rejection(plugins, tries_preemption, is_guarded(message), filters, self._revision)
-            self._rejections[key] = rejection
-        self._confirmed[rejection] = True
-        return rejection
+        rejection.demand = shortages.demand(cluster, state, self._world.index.index_of(item.key))
+        return self._confirmed(rejection, [item], self._world.index.shape_of(item.key))
 
-    def repeat_until_next_event(self) -> Rejection | None:
+    def of_group(self, decision: GroupDecision) -> Attempt | None:
+        """Describe a group's cycle as `of_pod` does."""
+        members, index = decision.members, self._world.index
+        if decision.victims or len(members) != len(decision.items) or not decision.awaited:
+            return None
+        for member in members:
+            if member.outcome != "unschedulable" or member.error or member.deallocated:
+                return None
+            if not self._may_repeat(member.item.pod):
+                return None
+        cluster, state, shortages = self._refresh()
+        items = [member.item for member in members]
+        rejection = Rejection(
+            rejectors=tuple(member.plugins | decision.awaited for member in members),
+            is_group=True,
+            tries_preemption=0,
+            n_guarded=sum(is_guarded(member.message) for member in members),
+            failures=tuple(_Failure(member.plugins, member.message) for member in members),
+            rejections=Counter(plugin for member in members for plugin in member.plugins),
+            placements=decision.placement_counts,
+        )
+        assert decision.cycle is not None
+        cycle, group = decision.cycle, decision.cycle.info.group
+        shapes = {index.shape_of(item.key) for item in items}
+        identity: Hashable = decision.name
+        if (
+            len(shapes) == 1
+            and len(group.members) == len(items)
+            and not index.has_groups
+            and not group.parent
+        ):
+            identity = (
+                *shapes,
+                group.min_count,
+                group.desired_count,
+                group.topology_keys,
+                group.preferred_keys,
+            )
+            demand = shortages.demand(cluster, state, index.index_of(items[0].key))
+            is_uniform = set(rejection.rejectors) == {decision.awaited} and items[0].pod.spec.queueing is None
+            has_victims = lowest_running_priority(cluster, state) < items[0].priority
+            if (
+                isinstance(cycle, GroupCycleResult)
+                and is_uniform
+                and names.NODE_RESOURCES_FIT in decision.awaited
+                and (cycle.variant.preempts_as_one or not has_victims)
+                and cycle.tried
+            ):
+                domains = [each.placement.indices for each in cycle.tried] if group.topology_keys else []
+                rejection.demand = demand
+                rejection.gang = _Gang(group.quorum, domains, items[0].priority, has_victims)
+        assert decision.condition is not None
+        return self._confirmed(rejection, items, (identity, decision.condition.message))
+
+    def _may_repeat(self, pod: Pod) -> bool:
+        has_timeout = self._world.index.shapes.may_fall_back(pod)
+        return not (self._is_opaque or has_timeout or pod.status.nominated_node_name or pod.is_terminating)
+
+    def _confirmed(self, new: Rejection, items: Sequence[QueuedPod], identity: Hashable) -> Attempt:
+        """Confirm the rejection that equivalent units have, if it is the same as that of a new cycle."""
+        world = self._world
+        cluster, _, _ = self._refresh()
+        # A new message changes the pod, which makes its controller, its budgets and some hints act.
+        is_read = bool(budgets(cluster)) or any(
+            item.pod.metadata.owner_references or world.queue.heeds_own_status(item, plugins)
+            for item, plugins in zip(items, new.rejectors, strict=True)
+        )
+        key = identity, new.rejectors, new.tries_preemption, new.n_guarded, new.failures if is_read else None
+        rejection = self._rejections.setdefault(key, new)
+        vars(rejection).update(vars(new))
+        if is_read or new.n_guarded or world.record.sink is not None:
+            rejection.demand = None  # only a cycle gives the message
+        rejection.state, rejection.is_confirmed = self._state_number, True
+        rejection.revision = world.index.revision
+        return self._attempt(rejection, items)
+
+    def _attempt(self, rejection: Rejection, items: Sequence[QueuedPod]) -> Attempt:
+        return Attempt(rejection, items, [item.pod for item in items], self._world.index.group_revision)
+
+    def if_unchanged(self, attempt: Attempt | None) -> Attempt | None:
+        """Return an attempt that is about to end, unless its pods or any group have changed meanwhile."""
+        world = self._world
+        if attempt is None or any(world.pod(pod.key) is not pod for pod in attempt.pods):
+            return None
+        if attempt.rejection.is_group and attempt.group_revision != world.index.group_revision:
+            return None
+        return attempt
+
+    def remember(self, attempt: Attempt | None) -> None:
+        """Let the queue repeat an attempt that has ended."""
+        if attempt is not None:
+            self._world.queue.remember(attempt.items, attempt.rejection, is_group=attempt.rejection.is_group)
+
+    # -- repeats ------------------------------------------------------------
+
+    def repeat_until_next_event(self) -> Attempt | None:
         """Repeat attempts, and advance the clock, for as long as nothing else happens.
 
-        Return the rejection of the next pod if only the time stopped them, and that rejection holds.
+        If the next attempt is a repeat during which something may happen, return it; the caller pops it.
         """
         world = self._world
-        if not world.queue.next_has_verdict():
+        if not world.queue.backlog.items:
             return None
-        self._current()
-        # The queue's periodic work is due only at whole seconds.
-        until = min(
-            floor_to_second(world.clock.now) + SECOND, world.scenario.duration + world.scenario.overtime + 1
+        self._is_current = False
+        next_time = world.agenda.next_time
+        row = self._repeater.repeat_until(
+            world.horizon if next_time is None else min(next_time, world.horizon)
         )
-        if (next_time := world.agenda.next_time) is not None:
-            until = min(until, next_time)
-        repeats = Repeats(self._confirmed, self._confirm, world.delays.cycle, until, counts={})
-        following = world.queue.fail_again(repeats)
-        for rejection, n_attempts in repeats.counts.items():
-            assert isinstance(rejection, Rejection)
-            self._count(rejection, n_attempts)
-            world.record.metrics.preemption_attempts += n_attempts * rejection.tries_preemption
-        assert following is None or isinstance(following, Rejection)
-        if following is not None:  # this one counts when the attempt begins
-            world.record.metrics.preemption_attempts += following.tries_preemption
-        return following
+        if row is None:
+            return None
+        rejection = world.queue.backlog.verdict(row)
+        assert isinstance(rejection, Rejection)
+        self._count_start(rejection, 1)
+        return self._attempt(rejection, world.queue.backlog.items[row])
 
-    def reject(self, item: QueuedPod, rejection: Rejection) -> None:
-        """End an attempt that took its time on the agenda, so that events may have come meanwhile."""
-        self._count(rejection, 1)
-        version = item.pod
-        self._world.queue.fail(item, rejection.plugins)
-        if item.pod is version:
-            self._world.queue.remember(item, rejection)
+    def reject(self, attempt: Attempt) -> None:
+        """End an attempt that `repeat_until_next_event` has returned."""
+        rejection, unchanged = attempt.rejection, self.if_unchanged(attempt)
+        self._count_end(rejection, 1)
+        self._write(rejection, attempt.items, self._world.clock.now, 0)
+        for item, plugins in zip(attempt.items, rejection.rejectors, strict=True):
+            self._world.queue.fail(item, plugins)
+        self.remember(unchanged)
 
-    def _count(self, rejection: Rejection, n_attempts: int) -> None:
-        record = self._world.record
-        record.wasted += n_attempts
-        record.metrics.attempts[UNSCHEDULABLE] += n_attempts
-        record.metrics.guarded_preemptions += n_attempts * rejection.is_guarded
-        for plugin in rejection.plugins:
-            record.metrics.rejections[plugin] += n_attempts
+    def holds(self, verdict: Verdict) -> bool:
+        """Whether a rejection is confirmed in the current state."""
+        assert isinstance(verdict, Rejection)
+        if not self._is_current:
+            self._refresh()
+        if verdict.state != self._state_number:
+            verdict.state, verdict.is_confirmed = self._state_number, self._lacks_resources(verdict)
+        return verdict.is_confirmed
 
-    def _current(self) -> tuple[LiveCluster, LiveState]:
-        """Return the cluster and its state, and forget what was confirmed in another state."""
+    def count(self, verdict: Verdict, n_attempts: int) -> None:
+        """Count repeats."""
+        assert isinstance(verdict, Rejection)
+        self._count_start(verdict, n_attempts)
+        self._count_end(verdict, n_attempts)
+
+    def _count_start(self, rejection: Rejection, n_attempts: int) -> None:
+        metrics = self._world.record.metrics
+        metrics.preemption_attempts += n_attempts * rejection.tries_preemption
+        for kind, n_placements in rejection.placements.items():
+            metrics.placements[kind] += n_attempts * n_placements
+
+    def _count_end(self, rejection: Rejection, n_attempts: int) -> None:
+        record, n_pods = self._world.record, n_attempts * len(rejection.rejectors)
+        record.wasted += n_pods
+        record.metrics.attempts[UNSCHEDULABLE] += n_pods
+        record.metrics.guarded_preemptions += n_attempts * rejection.n_guarded
+        for plugin, n_rejected in rejection.rejections.items():
+            record.metrics.rejections[plugin] += n_attempts * n_rejected
+
+    def log(self, rows: Ints, ends: Ints, n_periods: int, period: int) -> None:
+        """Log the next attempt of some rows of the backlog, or those in several periods."""
+        backlog = self._world.queue.backlog
+        for k in range(n_periods if self._world.record.sink is not None else 0):
+            for row, end in zip(rows.tolist(), ends.tolist(), strict=True):
+                items, rejection = backlog.items[row], backlog.verdict(row)
+                assert isinstance(rejection, Rejection)
+                n_repeats = backlog.failures.item(row) - items[0].unschedulable_count + 1 + k
+                self._write(rejection, items, end + k * period, n_repeats)
+
+    def _write(self, rejection: Rejection, items: Sequence[QueuedPod], time: int, n_repeats: int) -> None:
+        for item, (plugins, message) in zip(items, rejection.failures, strict=True):
+            details = {"result": UNSCHEDULABLE, "plugins": sorted(plugins), "message": message}
+            self._world.record.write_at(
+                time, "Attempt", pod=item.key, attempt=item.attempts + n_repeats, **details
+            )
+
+    def _refresh(self) -> tuple[LiveCluster, LiveState, Shortages]:
+        """Return the current cluster and state, and number that state."""
         index = self._world.index
         cluster, state = index.current()
-        key = index.revision, state.version, state.nominations_version, self._disruptions.allowed(cluster)
+        allowed = self._disruptions.allowed(cluster)
+        key = index.revision, index.group_revision, state.version, state.nominations_version, allowed
+        if self._live is None or index.revision != self._state_key[0]:
+            self._live = cluster, state, Shortages(cluster)
         if key != self._state_key:
-            self._state_key, self._confirmed = key, {}
-        return cluster, state
+            self._state_key = key
+            self._state_number += 1
+        self._is_current = True
+        return self._live
 
-    def _confirm(self, item: QueuedPod) -> bool:
-        """Whether a pod's last rejection provably holds in the current state."""
-        rejection, index = item.verdict, self._world.index
-        assert isinstance(rejection, Rejection)
-        if rejection.filters is None or rejection.revision != index.revision:
+    def _lacks_resources(self, rejection: Rejection) -> bool:
+        """Whether counting confirms a rejection. If so, update how many members of a gang are rejected."""
+        demand, gang = rejection.demand, rejection.gang
+        if demand is None or self._live is None or rejection.revision != self._world.index.revision:
             return False
-        cluster, state = index.current()
-        i = index.index_of(item.key)
-        if _resource_filters(cluster, state, i) != rejection.filters:
+        cluster, state, shortages = self._live
+        if gang is None:
+            return not shortages.n_fitting(state, demand, evicting=True)
+        if gang.domains:
+            n_fitting = shortages.n_fitting_by_domain(state, demand, gang.domains)
+            n_at_most = max(n_fitting)
+        else:
+            n_fitting = [shortages.n_fitting(state, demand, evicting=False)]
+            n_at_most = shortages.n_fitting(state, demand, evicting=True)
+        if n_at_most >= gang.quorum or state.nominated or not shortages.has_full_node(state, demand):
             return False
-        framework = framework_for(cluster, i)
-        if (
-            cluster.pods[i].priority > cluster.lowest_priority
-            or nodes_with_atomic_groups(cluster, state) is not None
+        if gang.priority > cluster.lowest_priority and gang.has_victims != (
+            lowest_running_priority(cluster, state) < gang.priority
         ):
-            return is_hopeless(framework, state, i, self._disruptions.pdb_tracker(cluster))
-        # There are no potential victims, which are expensive to list whenever a pod has started.
-        fit = framework.resources_filter
-        assert fit is not None
-        shortages = fit.shortages(fit.pre_filter(state, i), fit.free_capacity(state))
-        return not (framework.statically_passing(i) & ~any_shortage(shortages)).any()
-
-
-def _resource_filters(cluster: LiveCluster, state: LiveState, i: int) -> tuple[object, ...] | None:
-    """Return pod i's filters if NodeResourcesFit is the last, and the others depend only on the nodes."""
-    framework = framework_for(cluster, i)
-    cycle = framework.pre_filter(state, i)
-    filters = tuple(plugin for plugin, _ in cycle.active_filters)
-    if cycle.rejected is not None or not filters or filters[-1] is not framework.resources_filter:
-        return None
-    return filters if all(isinstance(plugin, StaticFilter) for plugin in filters[:-1]) else None
+            return False  # the group's condition has another message
+        # The members that fit are rejected only with their group. The first placement is the one reported.
+        rejection.rejections = dict.fromkeys(rejection.rejections, len(rejection.rejectors) - n_fitting[0])
+        return True

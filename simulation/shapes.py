@@ -3,7 +3,7 @@
 Pods of one shape share slots in the simulation's index. The shape consists of the spec without the node, the
 namespace, the labels, the controller, and the fallback criteria that currently hold (KEP-3990). A pod with
 volumes or ResourceClaims has a shape of its own, and so has one whose status reports its containers or
-resources.
+resources. A pod's group is part of its shape only if the index has groups (`IndexUpdater.has_groups`).
 
 A hard spread constraint *falls back*, and becomes soft, when its fallback criteria hold.
 """
@@ -87,6 +87,13 @@ class Shapes:
             if any(c.fallback_criteria for c in args.default_constraints)
         }
         self._specs: dict[int, _CachedSpec] = {}
+        self._ignored_fields = {"node_name"}
+
+    def distinguish_groups(self, *, on: bool) -> None:
+        """Set whether the members of different pod groups have different shapes."""
+        ignored = {"node_name"} if on else {"node_name", "scheduling_group"}
+        if ignored != self._ignored_fields:
+            self._ignored_fields, self._specs = ignored, {}
 
     def of(self, pod: Pod) -> Hashable:
         """Return a key that is equal only for pods that no rule can distinguish."""
@@ -151,11 +158,10 @@ class Shapes:
         if cached is None:
             if len(self._specs) > 2 * self._pod_count() + _MAX_CACHED_SPECS:
                 self._specs.clear()
-            unbound = spec.model_copy(update={"node_name": None}) if spec.node_name else spec
             args = self._spread_args.get(spec.scheduler_name) if self._fallback_enabled else None
             cached = self._specs[id(spec)] = _CachedSpec(
                 spec,
-                unbound.model_dump_json(exclude_defaults=True),
+                spec.model_dump_json(exclude=self._ignored_fields, exclude_defaults=True),
                 is_unique=bool(spec.volumes or spec.resource_claims),
                 may_fall_back=args is not None and may_fall_back(pod, args),
             )

@@ -51,6 +51,8 @@ class World:
     ----------
     clock : VirtualClock
     agenda : Agenda
+    horizon : int
+        Unless something changes, the run does not end before this time.
     objects : ObjectStore
     queue : SchedulingQueue
     index : IndexUpdater
@@ -73,6 +75,7 @@ class World:
         self.gates = scenario.snapshot.feature_gates.known_to(scenario.snapshot.kube_version)
         self.clock = VirtualClock()
         self.agenda = Agenda(self.clock)
+        self.horizon = 0
         self.objects = ObjectStore()
         self.queue = SchedulingQueue(
             self.objects,

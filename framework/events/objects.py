@@ -38,6 +38,8 @@ class ObjectStore:
         self._on_node: dict[str, dict[str, Pod]] = {}
         self._in_group: dict[GroupName, dict[str, Pod]] = {}
         self._children: dict[str, dict[tuple[str, str], PodGroup | CompositePodGroup]] = {}
+        self.n_pod_changes = 0
+        self._positions: dict[str, int] = {}
         for item in objects:
             self.put(item)
 
@@ -59,7 +61,10 @@ class ObjectStore:
         before = self._pods.get(key)
         if before is not None:
             self._leave_node_and_group(key, before)
+        else:
+            self._positions[key] = self.n_pod_changes
         self._pods[key] = pod
+        self.n_pod_changes += 1
         if pod.is_terminal:
             return
         if node := pod.spec.node_name:
@@ -75,7 +80,9 @@ class ObjectStore:
         if isinstance(item, Pod):
             key = item.metadata.key
             before = self._pods.pop(key, None)
+            self.n_pod_changes += 1
             if before is not None:
+                del self._positions[key]
                 self._leave_node_and_group(key, before)
             return
         kind = self._kinds.get(item.kind, {})
@@ -112,6 +119,10 @@ class ObjectStore:
         """Return a pod by its key, or None."""
         return self._pods.get(key)
 
+    def position_of(self, key: str) -> int:
+        """Return a number that sorts pods as `all` does."""
+        return self._positions[key]
+
     def all(self, model: type[T]) -> list[T]:
         """Return all objects of a class, in insertion order."""
         return [item for item in self._kinds.get(_kind(model), _EMPTY).values() if isinstance(item, model)]
@@ -123,6 +134,10 @@ class ObjectStore:
     def members(self, group: GroupName) -> list[Pod]:
         """Return the pods that name a group and have not finished."""
         return list(self._in_group.get(group, _NO_PODS).values())
+
+    def count_members(self, group: GroupName) -> int:
+        """Return the number of `members`."""
+        return len(self._in_group.get(group, _NO_PODS))
 
     def children_of_composite(self, parent: str) -> list[PodGroup | CompositePodGroup]:
         """Return the groups that name a CompositePodGroup (`namespace/name`) as their parent."""

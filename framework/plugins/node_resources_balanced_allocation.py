@@ -72,6 +72,8 @@ def _evenness(has_resource: Bools | None, allocatable: Floats, requested: Amount
     shares: Floats = np.minimum(requested.astype(np.float64) / allocatable, 1.0)
     if has_resource is None or has_resource.all():
         deviation = _deviation(shares)
+    elif (has_resource == has_resource[:, :1]).all():  # the same result, faster
+        deviation = _deviation(shares[has_resource[:, 0]])
     else:
         deviation = np.zeros(has_resource.shape[1], dtype=np.float64)
         # Evaluate the nodes in groups that have the same set of resources.

@@ -6,7 +6,6 @@ in one-second windows ordered by priority, so that an idle scheduler can pop the
 Source: kube-scheduler 1.34.1 backend/queue/backoff_queue.go, KEP-5142.
 """
 
-from collections.abc import Iterable
 from typing import Final
 
 from .clock import SECOND, floor_to_second
@@ -32,11 +31,13 @@ class BackoffQueue:
     ----------
     rejected, errors : PodHeap
         Pods that plugins rejected, and those whose attempt was an error; not to be changed.
+    durations : list of int
+        The backoff after each number of failures.
     """
 
     def __init__(self, initial: int, longest: int, *, windows: bool) -> None:
-        self._durations = [0, *(min(initial << k, longest) for k in range(_MAX_FAILURES))]  # by failures
-        self._windows = windows
+        self.durations = [0, *(min(initial << k, longest) for k in range(_MAX_FAILURES))]
+        self.has_windows = windows
         # Within one window, rejected pods are in the active queue's order (`rank`).
         self.rejected = PodHeap(self._by_expiration_and_rank if windows else self._by_expiration)
         self.errors = PodHeap(self._by_expiration)
@@ -55,43 +56,25 @@ class BackoffQueue:
 
     def duration(self, item: QueuedPod) -> int:
         """Return how long a pod backs off, counted from its return into the queue (nanoseconds)."""
-        return self._durations[min(item.consecutive_errors or item.unschedulable_count, _MAX_FAILURES)]
+        return self.durations[min(item.consecutive_errors or item.unschedulable_count, _MAX_FAILURES)]
 
     def expiration(self, item: QueuedPod) -> int:
         """Return when a pod's backoff ends (nanoseconds), rounded down to a second with windows."""
         if item.expiration is None:
             end = item.timestamp + self.duration(item)
-            item.expiration = floor_to_second(end) if self._windows else end
+            item.expiration = floor_to_second(end) if self.has_windows else end
         return item.expiration
 
     def backs_off(self, item: QueuedPod, now: int) -> bool:
         """Whether a pod still has to wait; the second in which its backoff ends counts as waiting."""
         if self.duration(item) == 0:
             return False
-        return self.expiration(item) >= (floor_to_second(now) if self._windows else now)
+        return self.expiration(item) >= (floor_to_second(now) if self.has_windows else now)
 
     def push(self, item: QueuedPod) -> None:
         """Add a pod that backs off."""
         self.remove(item.key)
         (self.rejected if item.rejectors else self.errors).push(item)
-
-    def push_if_backing_off(self, items: Iterable[QueuedPod], now: int) -> list[QueuedPod]:
-        """Add those of some new rejected pods that back off, and return the others. Needs `windows`.
-
-        This is `backs_off` and `push` in one loop.
-        """
-        others = []
-        window, durations, push = floor_to_second(now), self._durations, self.rejected.push_entry
-        for item in items:
-            failures = item.unschedulable_count
-            duration = durations[failures] if failures < _MAX_FAILURES else durations[-1]
-            end = item.timestamp + duration
-            item.expiration = end = end - end % SECOND
-            if duration and end >= window:
-                push(item.key, (end, -item.priority, item.timestamp, item.sequence, item))
-            else:
-                others.append(item)
-        return others
 
     def get(self, key: str) -> QueuedPod | None:
         """Return a pod by its key, or None."""

@@ -42,6 +42,7 @@ class Gangs:
         self._objects = objects
         self._schedulers = schedulers
         self._cycle = cycle
+        self._counted: tuple[object, int] = None, 0
         self.trees = GroupTrees(objects, gates)
         self.enabled = gates.enabled("GenericWorkload") and gates.enabled("GangScheduling")
 
@@ -55,16 +56,31 @@ class Gangs:
         spec = self._spec(name)
         has_workload = self._objects.get(Workload, f"{name.namespace}/{name.workload}") is not None
         gang = spec.scheduling_policy.gang if spec is not None else None
-        n_members = sum(map(self._counts_as_member, self._objects.members(name)))
         min_count = gang.min_count if gang is not None else None
         reason = why_not_enqueued(
             name,
             exists=spec is not None,
             workload_exists=has_workload,
             min_count=min_count,
-            n_members=n_members,
+            n_members=self._n_members(name, min_count or 0),
         )
         return reason or ""
+
+    def is_incomplete(self, pod: Pod) -> bool:
+        """Whether all members of a pod's group have to wait."""
+        return bool(self.reason(pod))
+
+    def _n_members(self, name: GroupName, min_count: int) -> int:
+        """Return the number of members that count, or another that is on the same side of `min_count`.
+
+        PreEnqueue runs for each member, so they are counted only once for each state of the store.
+        """
+        n_pods = self._objects.count_members(name)
+        if n_pods < min_count or not min_count or not self._cycle.counts_only_schedulable_members:
+            return n_pods
+        if self._counted[0] != (key := (name, self._objects.n_pod_changes)):
+            self._counted = key, sum(map(self._counts_as_member, self._objects.members(name)))
+        return self._counted[1]
 
     def _spec(self, name: GroupName) -> GroupSpec | None:
         if not name.workload:
@@ -75,8 +91,4 @@ class Gangs:
         return next((template for template in templates if template.name == name.group), None)
 
     def _counts_as_member(self, pod: Pod) -> bool:
-        return (
-            not self._cycle.counts_only_schedulable_members
-            or bool(pod.spec.node_name)
-            or pod.spec.scheduler_name in self._schedulers
-        )
+        return bool(pod.spec.node_name) or pod.spec.scheduler_name in self._schedulers

@@ -7,20 +7,20 @@ pods; if their gate is off, `_preselected` applies kube-scheduler's older checks
 Source: kube-scheduler 1.34.1 eventhandlers.go.
 """
 
-from collections.abc import Iterable
+from collections.abc import Callable
 
 from ...models.kubernetes.controllers import Namespace
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
-from ...models.kubernetes.scheduling import CompositePodGroup
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.released_names import with_released_names
 from ..definitions import names
 from ..events import events
 from ..events.changes import Audience, Occurrence, occurrences
 from ..events.events import Action, ClusterEvent, Resource
 from ..index.affinity import parse_terms
-from ..index.group_names import group_name
+from ..index.group_names import GroupName, group_name, parent_of
 from .node_check import may_fit
 from .queued_pod import QueuedPod
 from .scheduling_queue import SchedulingQueue
@@ -51,6 +51,8 @@ class EventHandlers:
         tuple of Occurrence
             The events that the change emits, whether or not any pod waits for them.
         """
+        self._release(old)
+        self._release(new)
         self._queue.objects.apply(old, new)
         emitted = occurrences(old, new, self._queue.gates)
         if not emitted:
@@ -72,11 +74,21 @@ class EventHandlers:
                 self._requeue_affected(occurrence)
         return emitted
 
+    def _release(self, item: KubeObject | None) -> None:
+        """Take the pods out of the backlog for which a change may alter PreEnqueue or the group's hints."""
+        if isinstance(item, Pod):
+            self._queue.release(item)
+        elif isinstance(item, PodGroup) and not (parent_of(item) or item.spec.resource_claims):
+            self._queue.backlog.release(GroupName(item.namespace, "", item.name, ""))
+        elif item is not None and item.kind in ("PodGroup", "CompositePodGroup", "Workload", "ResourceClaim"):
+            self._queue.release_all()
+
     # Shortcuts of `change` for callers that already know the kind of pod change.
 
     def pod_added(self, pod: Pod) -> None:
         """Handle the addition of a pending pod."""
         queue = self._queue
+        queue.release(pod)
         queue.objects.put_pod(pod)
         if queue.responsible_for(pod):
             queue.add(pod)
@@ -86,6 +98,7 @@ class EventHandlers:
     def pod_bound(self, old: Pod, new: Pod) -> None:
         """Handle the binding of a pending pod."""
         queue = self._queue
+        queue.release(old)
         queue.objects.put_pod(new)
         self._notify(events.ASSIGNED_POD_ADD, None, new)
         if queue.responsible_for(old):
@@ -101,6 +114,7 @@ class EventHandlers:
 
     def pod_removed(self, pod: Pod) -> None:
         """Handle the completion or deletion of an assigned pod."""
+        self._queue.release(pod)
         self._queue.objects.remove(pod)
         self._notify(events.ASSIGNED_POD_DELETE, pod, None)
 
@@ -137,23 +151,22 @@ class EventHandlers:
         else:
             self._queue.move_all(occurrence, self._preselected(occurrence))
 
-    def _preselected(self, occurrence: Occurrence) -> Iterable[QueuedPod] | None:
-        """Return the pods to consider without hints; None for all.
+    def _preselected(self, occurrence: Occurrence) -> Callable[[QueuedPod], bool] | None:
+        """Return which pods to consider without hints; None for all.
 
         An added or changed node is first pre-checked against each pod. Added or changed pods only concern
         pods whose rules depend on other pods.
         """
-        waiting = self._queue.unschedulable
         changed = occurrence.new
         if isinstance(changed, Node):
             objects = self._queue.objects
-            return [item for item in waiting if may_fit(item.pod, changed, objects, self._queue.gates)]
+            return lambda item: may_fit(item.pod, changed, objects, self._queue.gates)
         event = occurrence.event
         scaled = event.action == Action.UPDATE_POD_SCALE_DOWN
         if isinstance(changed, Pod) and event.resource is Resource.ASSIGNED_POD and not scaled:
-            return [item for item in waiting if self._depends_on(item, changed)]
+            return lambda item: self._depends_on(item, changed)
         if occurrence.audience is Audience.LOWER_OR_EQUAL:
-            return [item for item in waiting if occurrence.is_evaluated_for(item.pod)]
+            return lambda item: occurrence.is_evaluated_for(item.pod)
         return None
 
     def _depends_on(self, item: QueuedPod, other: Pod) -> bool:

@@ -38,11 +38,7 @@ class PodHeap:
 
     def push(self, item: QueuedPod) -> None:
         """Add a pod, or update its position."""
-        self.push_entry(item.key, (*self._order(item), item))
-
-    def push_entry(self, key: str, entry: Entry) -> None:
-        """Add a pod whose sort key the caller has computed."""
-        self.by_key[key] = entry
+        entry = self.by_key[item.key] = (*self._order(item), item)
         heapq.heappush(self._heap, entry)
 
     def get(self, key: str) -> QueuedPod | None:
@@ -66,13 +62,9 @@ class PodHeap:
             return None
         first = self.peek()
         if first is not None:
-            self.drop_first(first)
+            heapq.heappop(self._heap)
+            del self.by_key[first.key]
         return first
-
-    def drop_first(self, item: QueuedPod) -> None:
-        """Take the pod that `peek` has just returned."""
-        heapq.heappop(self._heap)
-        del self.by_key[item.key]
 
     def remove(self, key: str) -> QueuedPod | None:
         """Take a pod by its key; None if it is not here."""

@@ -22,12 +22,11 @@ def next_work(queue: SchedulingQueue) -> tuple[int, str] | None:
     """
     if not queue.has_waiting:
         return None
-    times = ((queue.next_tick(), 0, TICK), (queue.next_flush(), 1, FLUSH), (queue.next_time(), 2, TIME))
-    due = [(time, rank, name) for time, rank, name in times if time is not None]
-    if not due:
-        return None
-    time, _, name = min(due)
-    return time, name
+    first = None
+    for time, name in ((queue.next_tick(), TICK), (queue.next_flush(), FLUSH), (queue.next_time(), TIME)):
+        if time is not None and (first is None or time < first[0]):
+            first = time, name
+    return first
 
 
 def do(queue: SchedulingQueue, name: str) -> None:

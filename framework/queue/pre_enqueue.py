@@ -81,6 +81,10 @@ class PreEnqueue:
         item.gating_plugin = ""
         return True
 
+    def admits(self, item: QueuedPod) -> bool:
+        """Whether `run` would admit a pod."""
+        return not any(check(item.pod) for check in self._checks[item.scheduler].values())
+
     def _check_claims(self, pod: Pod) -> str:
         if not pod.spec.resource_claims:
             return ""

@@ -10,11 +10,10 @@ from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
 
 
-@dataclass(slots=True, eq=False)
 class Verdict:
-    """The plugins that rejected some equivalent pods (`SchedulingQueue.fail_again`)."""
+    """The outcome of a failed attempt, which equivalent pods or groups share (`backlog`)."""
 
-    plugins: frozenset[str]
+    __slots__ = ()
 
 
 @dataclass(slots=True, eq=False)
@@ -63,9 +62,7 @@ class QueuedPod:
     traits_of : Pod or None
         The version of the pod that `traits` describe.
     groups : list of Group
-        Those that it is in, one for each rejector, or was in when it was last unschedulable.
-    verdict : Verdict or None
-        The outcome of its last attempt, if the scheduler may repeat it. Any change of the pod clears it.
+        Those that it is in, one for each rejector.
     key : str
         `namespace/name`; like `uid`, `scheduler` and `priority`, it is the same for all versions of the pod.
     uid : str
@@ -89,7 +86,6 @@ class QueuedPod:
     traits_of: Pod | None = None
     was_flushed: bool = False
     groups: list[Group] = field(default_factory=list)
-    verdict: Verdict | None = None
     key: str = field(init=False)
     uid: str = field(init=False)
     scheduler: str = field(init=False)

@@ -1,57 +1,152 @@
-"""Repeat failed attempts in a tight loop, since a full cluster makes millions of them.
+"""Repeat the failed attempts of the backlog, and advance the clock, for as long as nothing else happens.
 
-Each has the effect of `SchedulingQueue.pop`, the delay of a cycle, and `SchedulingQueue.fail`, for a pod
-whose last `Verdict` still holds and which no event concerns meanwhile.
+Each repeat has the effect of `SchedulingQueue.pop`, the delay of a cycle, and `SchedulingQueue.fail`. While
+no event comes, only the flush retries pods, and the queue soon goes through the same *period* again and
+again. Such periods are counted, and not run.
 """
 
-from collections.abc import Callable
-from typing import NamedTuple
+from __future__ import annotations
 
-from .heap import PodHeap
-from .queued_pod import QueuedPod, Verdict
-from .unschedulable import UnschedulablePods
+from typing import TYPE_CHECKING, Protocol
 
+import numpy as np
 
-class Repeats(NamedTuple):
-    """What may be repeated.
+from .metrics import ACTIVE, POP_FROM_BACKOFF, SCHEDULE_ATTEMPT_FAILURE, UNSCHEDULABLE
+from .periodic import next_work, work_until
+from .scheduling_queue import FLUSH_EVERY
 
-    Attributes
-    ----------
-    known : dict
-        Whether each verdict holds now. It is extended with the answers of `holds`.
-    cycle, until : int
-        The duration of an attempt, and the time before which it must end. Nothing else is due before then.
-    counts : dict
-        Receives the number of attempts with each verdict.
-    """
-
-    known: dict[Verdict, bool]
-    holds: Callable[[QueuedPod], bool]
-    cycle: int
-    until: int
-    counts: dict[Verdict, int]
+if TYPE_CHECKING:
+    from ..definitions.arrays import Ints
+    from .queued_pod import Verdict
+    from .scheduling_queue import SchedulingQueue
 
 
-def repeat_attempts(
-    heap: PodHeap, unschedulable: UnschedulablePods, repeats: Repeats, now: int, sequence: int
-) -> tuple[int, Verdict | None]:
-    """Fail the first pods of a heap, given the time and the queue's last sequence number.
+class Attempts(Protocol):
+    """The scheduler whose attempts are repeated."""
 
-    Return their number, and the verdict of the next pod if only the time stopped its attempt.
-    """
-    known, holds, cycle, until, counts = repeats
-    first_sequence, put_back = sequence, unschedulable.put_back
-    while (item := heap.peek()) is not None and (verdict := item.verdict) is not None:
-        if not (known.get(verdict) or (verdict not in known and known.setdefault(verdict, holds(item)))):
-            break
+    def holds(self, verdict: Verdict) -> bool:
+        """Whether an attempt would certainly have this outcome now."""
+
+    def count(self, verdict: Verdict, n_attempts: int) -> None:
+        """Count repeats."""
+
+    def log(self, rows: Ints, ends: Ints, n_periods: int, period: int) -> None:
+        """Log the next attempt of some rows of the backlog, or those in several periods."""
+
+
+class Repeater:
+    """Repeats the attempts of a queue's backlog, each of which takes `cycle` nanoseconds."""
+
+    def __init__(self, queue: SchedulingQueue, attempts: Attempts, cycle: int) -> None:
+        self._queue = queue
+        self._backlog = queue.backlog
+        self._attempts = attempts
+        self._cycle = cycle
+        self._period = (queue.max_in_unschedulable // FLUSH_EVERY + 1) * FLUSH_EVERY
+
+    def repeat_until(self, until: int) -> int | None:
+        """Make the attempts that end before a time, up to the first that needs the scheduler.
+
+        Return the row of that one if its verdict holds, and so only its end is too late.
+        """
+        queue = self._queue
+        while until - queue.clock.now > 3 * self._period and self._is_only_backlog():
+            start = (queue.clock.now // FLUSH_EVERY + 2) * FLUSH_EVERY
+            row = self._advance(start)
+            if queue.can_pop:
+                return row
+            if self._is_only_backlog():
+                row = self._skip_periods(start, until)
+                if queue.can_pop:
+                    return row
+        return self._advance(until)
+
+    def _is_only_backlog(self) -> bool:
+        return len(self._backlog.waiting) + len(self._backlog.active) > 0 and not self._queue.has_other_timers
+
+    def _advance(self, until: int) -> int | None:
+        """Alternate between attempts and periodic work; return as `repeat_until`."""
+        queue = self._queue
+        while True:
+            if queue.can_pop:
+                has_failed, row = self._fail_next_units(until)
+                if not has_failed:
+                    return row
+                continue
+            due = next_work(queue)
+            if due is None or due[0] >= until:
+                return None
+            self._work_until(due[0])
+
+    def _work_until(self, time: int) -> None:
+        for _ in work_until(self._queue, time):
+            pass
+
+    def _fail_next_units(self, until: int) -> tuple[bool, int | None]:
+        """Fail the first units of the queue that is popped; return whether any, and else the next row."""
+        queue, backlog, cycle, now = self._queue, self._backlog, self._cycle, self._queue.clock.now
+        place, rows, other = queue.next_place()
+        if not len(rows) or (other is not None and not backlog.n_before_pod(place, rows[:1], other)):
+            return False, None
+        if not self._attempts.holds(backlog.verdict(rows.item(0))):
+            return False, None
+        # A flush or a time event affects a pod in flight, unlike a tick.
+        until = min(until, (now // FLUSH_EVERY + 1) * FLUSH_EVERY)
         if now + cycle >= until:
-            return sequence - first_sequence, verdict
-        heap.drop_first(item)
-        item.timestamp = now = now + cycle
-        item.sequence = sequence = sequence + 1
-        item.attempts += 1
-        item.unschedulable_count += 1
-        item.was_flushed, item.expiration = False, None
-        put_back(item)
-        counts[verdict] = counts.get(verdict, 0) + 1
-    return sequence - first_sequence, None
+            return False, rows.item(0)
+        if cycle:
+            tick = queue.next_tick() or until
+            rows = rows[: min((until - 1 - now) // cycle, -((now - tick) // cycle))]
+        if other is not None:
+            rows = rows[: backlog.n_before_pod(place, rows, other)]
+        kinds = list(backlog.count_kinds(rows))
+        if changed := [kind for kind, _ in kinds if not self._attempts.holds(kind.verdict)]:
+            rows = rows[: backlog.n_before_kinds(rows, changed)]
+            kinds = list(backlog.count_kinds(rows))
+        ends = np.arange(1, len(rows) + 1) * cycle + now
+        self._attempts.log(rows, ends, 1, 0)
+        for kind, n_units in kinds:
+            kind.n_waiting += n_units
+            self._attempts.count(kind.verdict, n_units)
+        n_pods = backlog.fail_first(place, rows, ends, queue.sequence)
+        queue.sequence += n_pods
+        queue.cycle += n_pods
+        queue.counts.incoming[UNSCHEDULABLE, SCHEDULE_ATTEMPT_FAILURE] += n_pods
+        if place != "active":
+            queue.counts.incoming[ACTIVE, POP_FROM_BACKOFF] += len(rows)
+        self._work_until(now + len(rows) * cycle)
+        return True, None
+
+    def _skip_periods(self, start: int, until: int) -> int | None:
+        """Run the period from `start`. If it only shifts the times, count the later ones before `until`."""
+        queue, backlog, period = self._queue, self._backlog, self._period
+        counts, rows = queue.counts, backlog.waiting
+        timestamps, failures = backlog.timestamp[rows], backlog.failures[rows]
+        incoming, hints, evaluations = counts.incoming.copy(), counts.hints.copy(), counts.evaluations
+        is_idle = not len(backlog.backing_off)
+        queue.clock.now = start - 1
+        row = self._advance(start + period)
+        if not (
+            is_idle
+            and np.array_equal(backlog.waiting, rows)
+            and np.array_equal(backlog.timestamp[rows], timestamps + period)
+            and np.array_equal(backlog.failures[rows], failures + 1)
+            and not (len(backlog.active) or len(backlog.backing_off) or queue.can_pop)
+            and queue.longest_backoff < queue.max_in_unschedulable  # else backoffs may still grow
+        ):
+            return row
+        n_periods = max(0, (until - start) // period - 1)
+        self._attempts.log(rows, backlog.timestamp[rows] + period, n_periods, period)
+        for kind, n_units in backlog.count_kinds(rows):
+            self._attempts.count(kind.verdict, n_units * n_periods)
+        for current, before in ((counts.incoming, incoming), (counts.hints, hints)):
+            current.update({key: n_periods * n for key, n in (current - before).items()})  # type: ignore[operator, arg-type]
+        counts.evaluations += n_periods * (counts.evaluations - evaluations)
+        n_attempts = n_periods * backlog.n_pods(rows)
+        backlog.timestamp[rows] += n_periods * period
+        backlog.failures[rows] += n_periods
+        backlog.sequence[rows] += n_attempts
+        queue.sequence += n_attempts
+        queue.cycle += n_attempts
+        queue.clock.now = start + (n_periods + 1) * period - 1
+        return None

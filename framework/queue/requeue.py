@@ -8,10 +8,11 @@ Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (isPodWorthReque
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection, Mapping
 from enum import IntEnum
 
 from ...models.kubernetes.pod import Pod
+from ..definitions import names
 from ..events.changes import Audience, Occurrence, identity
 from ..events.events import ClusterEvent
 from ..hints.base import Registration, ask
@@ -40,9 +41,17 @@ class HintEvaluator:
         The hints of each profile by schedulerName.
     counts : QueueCounts
         The counters of evaluations.
+    is_gang_incomplete : callable
+        Whether GangScheduling keeps all members of a pod's group out of the queue.
     """
 
-    def __init__(self, hints: Mapping[str, HintMap], counts: QueueCounts) -> None:
+    def __init__(
+        self,
+        hints: Mapping[str, HintMap],
+        counts: QueueCounts,
+        is_gang_incomplete: Callable[[Pod], bool] = lambda _: False,
+    ) -> None:
+        self.is_gang_incomplete = is_gang_incomplete
         self.hints = hints
         self._counts = counts
         self._interest: dict[ClusterEvent, bool] = {}
@@ -154,7 +163,10 @@ class _EventEvaluation:
         if n_other_pods:
             representative = next(item for item in group.pods.values() if item.key != self._changed_key)
             if self._evaluator.ask(plugin, registration, representative, self._occurrence, n_other_pods):
-                self._wake_others(group, plugin)
+                # Each new member wakes the others, and PreEnqueue would put them back until the last comes.
+                is_gated = plugin == group.gating_plugin == names.GANG_SCHEDULING
+                if not (is_gated and self._evaluator.is_gang_incomplete(representative.pod)):
+                    self._wake_others(group, plugin)
 
     def _wake_others(self, group: Group, plugin: str) -> None:
         items = [item for item in group.pods.values() if len(item.groups) == 1 and not item.pending_plugins]

@@ -6,13 +6,13 @@ the unschedulable pods (waiting for an event, or kept out by PreEnqueue), or in 
 Callers `add`, `update` and `delete` pending pods, `pop` one to schedule it, and end its attempt with `done`
 or `fail`. `move_all` handles a cluster event (`Occurrence`): the queueing hints of the plugins that rejected
 a pod choose a `Strategy`, and `Transitions` moves the pod accordingly. A pod that PreEnqueue keeps out is
-*gated*.
+*gated*. Pods that keep failing in the same way may be moved to the `Backlog`, which has the same places.
 
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go; KEP-4247, KEP-5142.
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from typing import Final
@@ -22,6 +22,7 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
 from ...models.released_names import with_released_names
+from ..definitions.arrays import Ints
 from ..definitions.profile import profiles_of
 from ..definitions.releases import RELEASES
 from ..events import events
@@ -31,6 +32,8 @@ from ..events.objects import ObjectStore
 from ..events.time_event import TIME_PASSED, time_event
 from ..hints.registry import HintMap
 from . import metrics as labels
+from .backlog import Backlog
+from .backlog_hints import kinds_to_requeue
 from .backoff import BackoffQueue
 from .clock import SECOND, VirtualClock, floor_to_second
 from .gangs import Gangs
@@ -39,7 +42,6 @@ from .metrics import ACTIVE, UNSCHEDULABLE, QueueCounts
 from .nominator import Nominator
 from .pre_enqueue import PreEnqueue
 from .queued_pod import QueuedPod, Verdict
-from .repeats import Repeats, repeat_attempts
 from .requeue import HintEvaluator, Strategy
 from .transitions import Transitions
 from .unschedulable import UnschedulablePods
@@ -97,6 +99,9 @@ class SchedulingQueue:
         out; the caller adds and removes them.
     cycle : int
         How many pods have been popped.
+    sequence : int
+        The last `QueuedPod.sequence`.
+    backlog : Backlog
     """
 
     def __init__(
@@ -123,13 +128,13 @@ class SchedulingQueue:
         self.preempting: set[str] = set()
         self.cycle = 0
         self._pop_early = gates.enabled("SchedulerPopFromBackoffQ")
-        self._sequence = 0
+        self.sequence = 0
         self._cycle_of_latest_event = -1  # upstream's moveRequestCycle
         profiles = profiles_of(configuration, RELEASES[version], gates)
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
-        self._evaluator = HintEvaluator(hints, self.counts)
-        self._has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
         gangs = Gangs(objects, gates, profiles, RELEASES[version].workload_cycle)
+        self._evaluator = HintEvaluator(hints, self.counts, gangs.is_incomplete)
+        self._has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
         self.trees = gangs.trees
         self._pre_enqueue = PreEnqueue(profiles, objects, gates, self.preempting, gangs)
         self._in_flight = InFlight()
@@ -147,6 +152,8 @@ class SchedulingQueue:
             self.counts,
             pop_early=self._pop_early,
         )
+        self.backlog = Backlog(self._transitions, self.counts)
+        self.longest_backoff = backoff.durations[-1]
 
     # -- adding, updating and deleting pods ------------------------------------------------------------
 
@@ -167,14 +174,14 @@ class SchedulingQueue:
             return
         item = self._transitions.active.get(new.key) or self._transitions.backoff.get(new.key)
         if item is not None:
-            item.pod, item.verdict = new, None
+            item.pod = new
             self.nominator.update(old, new)
             return
         item = self._transitions.unschedulable.get(new.key)
         if item is None:
             self._transitions.to_active(self._new_item(new), str(events.POD_UPDATE))
             return
-        item.pod, item.verdict = new, None
+        item.pod = new
         self._transitions.unschedulable.put(item)
         self.nominator.update(old, new)
         if not self.hints_enabled:
@@ -196,6 +203,7 @@ class SchedulingQueue:
     def activate(self, pods: Iterable[Pod]) -> None:
         """Retry pods without backoff; one in flight is retried after its backoff if it fails."""
         for pod in pods:
+            self.release(pod)
             waiting = self._transitions.unschedulable.get(pod.key)
             backing_off = None if waiting is not None else self._transitions.backoff.remove(pod.key)
             item = waiting or backing_off
@@ -212,12 +220,12 @@ class SchedulingQueue:
         Its backoff counts from now, and it is never popped from backoffQ early. A pod in flight is retried
         after its backoff if it fails.
         """
+        self.release(pod)
         item = self._transitions.unschedulable.get(pod.key) or self._transitions.backoff.get(pod.key)
         if item is None:
             self.activate([pod])
             return
         self._transitions.remove(pod.key)
-        item.verdict = None
         item.unschedulable_plugins.clear()
         item.pending_plugins.clear()
         self._restart_waiting_time(item)
@@ -231,6 +239,10 @@ class SchedulingQueue:
         An empty activeQ makes it take the first of the rejected pods in backoffQ (gate
         SchedulerPopFromBackoffQ), never one whose attempt was an error.
         """
+        if self.backlog.items:
+            place, rows, other = self.next_place()
+            if len(rows) and (other is None or self.backlog.n_before_pod(place, rows[:1], other)):
+                self.backlog.release_first(place)
         waiting = self._transitions
         early = False
         if waiting.active.by_key:
@@ -251,7 +263,16 @@ class SchedulingQueue:
     def can_pop(self) -> bool:
         """Whether `pop` would return a pod."""
         waiting = self._transitions
-        return bool(waiting.active.by_key or (self._pop_early and waiting.backoff.rejected.by_key))
+        if waiting.active.by_key or len(self.backlog.active):
+            return True
+        return self._pop_early and bool(waiting.backoff.rejected.by_key or len(self.backlog.backing_off))
+
+    def next_place(self) -> tuple[str, Ints, QueuedPod | None]:
+        """Return the backlog's name of the place that is popped, its rows there, and the first other pod."""
+        waiting, backlog = self._transitions, self.backlog
+        if waiting.active.by_key or len(backlog.active) or not self._pop_early:
+            return "active", backlog.active, waiting.active.peek()
+        return "backing_off", backlog.backing_off, waiting.backoff.rejected.peek()
 
     def pull_group(self, item: QueuedPod) -> list[QueuedPod]:
         """Pop the other members of a popped pod's group or tree, so that they are scheduled together.
@@ -261,6 +282,7 @@ class SchedulingQueue:
         unit = self.trees.unit_of_pod(item.pod)
         if unit is None:
             return []
+        self.backlog.release(unit)
         others = [pod.key for pod in self.trees.members(unit) if pod.key != item.key]
         return [pulled for key in others if (pulled := self._pull(key)) is not None]
 
@@ -276,7 +298,7 @@ class SchedulingQueue:
     def _start_attempt(self, item: QueuedPod) -> None:
         self.cycle += 1
         item.attempts += 1
-        item.expiration = item.verdict = None
+        item.expiration = None
         item.unschedulable_plugins.clear()
         item.pending_plugins.clear()
         self._in_flight.start(item)
@@ -310,53 +332,53 @@ class SchedulingQueue:
         self._transitions.requeue(item, self._strategy_after_attempt(item), labels.SCHEDULE_ATTEMPT_FAILURE)
         self.done(item)
 
-    def remember(self, item: QueuedPod, verdict: Verdict) -> None:
-        """Record that a failed attempt may be repeated, if its pod now waits for an event."""
-        if self._transitions.unschedulable.get(item.key) is item and not item.gated:
-            item.verdict = verdict
+    def remember(self, items: Sequence[QueuedPod], verdict: Verdict, *, is_group: bool) -> None:
+        """Move a pod or a group's members to the backlog, if they have just failed and wait for an event."""
+        first, backoff = items[0], self._transitions.backoff
+        for position, item in enumerate(items):
+            has_equal_backoffs = item.unschedulable_count == first.unschedulable_count or (
+                backoff.duration(item) == backoff.duration(first) == self.longest_backoff
+            )
+            if not (
+                self._transitions.unschedulable.get(item.key) is item
+                and not (item.gated or item.pending_plugins)
+                and has_equal_backoffs
+                and (item.scheduler, item.priority) == (first.scheduler, first.priority)
+                and item.sequence == self.sequence - len(items) + 1 + position
+                and self._pre_enqueue.admits(item)
+            ):
+                return
+        name: Hashable = self.trees.unit_of_pod(first.pod) if is_group else first.key
+        self.backlog.add(name, items, verdict, self._evaluator.hints[first.scheduler])
+
+    def release(self, pod: Pod) -> None:
+        """Take a pod, or the members of its group, out of the backlog; call it before the pod changes."""
+        if self.backlog.items:
+            self.backlog.release(pod.key)
+            self.backlog.release(self.trees.unit_of_pod(pod))
+
+    def release_all(self) -> None:
+        """Empty the backlog."""
+        self.backlog.release_rows(list(self.backlog.items))
 
     def heeds_own_status(self, item: QueuedPod, plugins: Collection[str]) -> bool:
         """Whether a change of a pod's status calls the hint of one of some plugins."""
         return self._evaluator.is_registered(item.scheduler, plugins, events.POD_UPDATE)
-
-    def next_has_verdict(self) -> bool:
-        """Whether `pop` would return a pod whose attempt may be repeated."""
-        waiting = self._transitions
-        heap = waiting.active if waiting.active.by_key or not self._pop_early else waiting.backoff.rejected
-        return bool(heap.by_key) and (item := heap.peek()) is not None and item.verdict is not None
-
-    def fail_again(self, repeats: Repeats) -> Verdict | None:
-        """Repeat the next pods' failed attempts and advance the clock; return as `repeat_attempts`."""
-        waiting, following = self._transitions, None
-        for heap in (waiting.active, waiting.backoff.rejected) if self._pop_early else (waiting.active,):
-            n, following = repeat_attempts(
-                heap, waiting.unschedulable, repeats, self.clock.now, self._sequence
-            )
-            if n:
-                self.clock.now += n * repeats.cycle
-                self._sequence += n
-                self.cycle += n
-                self.counts.incoming[UNSCHEDULABLE, labels.SCHEDULE_ATTEMPT_FAILURE] += n
-                if heap is not waiting.active:
-                    self.counts.incoming[ACTIVE, labels.POP_FROM_BACKOFF] += n
-            if heap.by_key:
-                break
-        return following
 
     def done(self, item: QueuedPod) -> None:
         """End a pod's time in flight: it is bound, or back in the queue."""
         self._in_flight.done(item.uid)
 
     def _new_item(self, pod: Pod) -> QueuedPod:
-        self._sequence += 1
-        return QueuedPod(pod, self.clock.now, self._sequence)
+        self.sequence += 1
+        return QueuedPod(pod, self.clock.now, self.sequence)
 
     def _restart_waiting_time(self, item: QueuedPod) -> None:
         """Stamp a pod as queued now, which also restarts its backoff."""
-        self._sequence += 1
+        self.sequence += 1
         item.was_flushed = False
         item.timestamp = self.clock.now
-        item.sequence = self._sequence
+        item.sequence = self.sequence
         item.expiration = None
 
     def _strategy_after_attempt(self, item: QueuedPod) -> Strategy:
@@ -384,19 +406,27 @@ class SchedulingQueue:
         if not self.hints_enabled:
             return True  # the cycle of the latest event must be recorded
         concerned = self._in_flight.pods_by_uid or self._transitions.unschedulable.by_key
-        return bool(concerned) and self._evaluator.of_interest(event)
+        return bool(concerned or len(self.backlog.waiting)) and self._evaluator.of_interest(event)
 
-    def move_all(self, occurrence: Occurrence, among: Iterable[QueuedPod] | None = None) -> None:
+    def move_all(self, occurrence: Occurrence, among: Callable[[QueuedPod], bool] | None = None) -> None:
         """Wake the pods that an event may help.
 
         Parameters
         ----------
         occurrence : Occurrence
-        among : iterable of QueuedPod, optional
-            The unschedulable pods to consider; all by default.
+        among : callable, optional
+            Whether to consider an unschedulable pod; all by default.
         """
         if not self._evaluator.of_interest(occurrence.event):
             return
+        if len(self.backlog.waiting):
+            kinds = kinds_to_requeue(self.backlog, self._evaluator.hints, self.counts, occurrence, among)
+            self.backlog.wake(kinds, self.clock.now, str(occurrence.event))
+        waiting = self._transitions.unschedulable
+        self._move(occurrence, None if among is None else filter(among, waiting.pods()))
+
+    def _move(self, occurrence: Occurrence, among: Iterable[QueuedPod] | None) -> None:
+        """Handle an event for the pods outside the backlog."""
         if among is None:
             strategies = self._evaluator.pods_to_requeue(self._transitions.unschedulable, occurrence)
         else:
@@ -406,8 +436,9 @@ class SchedulingQueue:
                 for item in among
                 if not item.gated or hints[item.scheduler].is_registered(item.gating_plugin, occurrence.event)
             }
-        if strategies:
-            self._transitions.requeue_all(strategies, str(occurrence.event))
+        for item, strategy in strategies.items():
+            if strategy is not Strategy.SKIP:
+                self._transitions.requeue(item, strategy, str(occurrence.event))
         self._cycle_of_latest_event = self.cycle
         if self.hints_enabled:
             self._in_flight.record(occurrence)
@@ -418,12 +449,14 @@ class SchedulingQueue:
         """Move the pods whose backoff is over to activeQ; upstream does it at every whole second."""
         for item in self._transitions.backoff.pop_completed(self.clock.now):
             self._transitions.to_active(item, labels.BACKOFF_COMPLETE, from_backoff=True)
+        self.backlog.tick(self.clock.now)
 
     def flush(self) -> None:
         """Retry the pods that waited too long; upstream does it every 30 seconds."""
-        old = self._transitions.unschedulable.older_than(self.clock.now - self.max_in_unschedulable)
-        if old:
-            self.move_all(Occurrence(events.UNSCHEDULABLE_TIMEOUT, None, None), old)
+        before, event = self.clock.now - self.max_in_unschedulable, events.UNSCHEDULABLE_TIMEOUT
+        old = self._transitions.unschedulable.older_than(before)
+        if self.backlog.flush(before, self.clock.now, str(event)) or old:
+            self._move(Occurrence(event, None, None), old)
         for item in old:
             item.was_flushed = not item.gated
 
@@ -436,17 +469,31 @@ class SchedulingQueue:
         """Whether any pod backs off or waits for an event or a gate."""
         waiting = self._transitions
         backoff = waiting.backoff
-        return bool(waiting.unschedulable.by_key or backoff.rejected.by_key or backoff.errors.by_key)
+        if waiting.unschedulable.by_key or backoff.rejected.by_key or backoff.errors.by_key:
+            return True
+        return len(self.backlog.items) > len(self.backlog.active)
+
+    @property
+    def has_other_timers(self) -> bool:
+        """Whether periodic work may retry a pod outside the backlog."""
+        waiting = self._transitions
+        return bool(len(waiting.backoff) or len(waiting.unschedulable) > waiting.unschedulable.n_gated)
 
     def next_tick(self) -> int | None:
         """Return the next whole second at which a tick moves a pod, None without pods in backoffQ."""
         completion = self._transitions.backoff.next_completion()
+        if len(rows := self.backlog.backing_off):
+            first = floor_to_second(self.backlog.expiration.item(rows.item(0))) + SECOND
+            completion = first if completion is None else min(completion, first)
         # The tick of the current second has already run.
         return None if completion is None else max(completion, floor_to_second(self.clock.now) + SECOND)
 
     def next_flush(self) -> int | None:
         """Return the next multiple of 30 seconds at which a flush retries a pod, None if none waits."""
         oldest = self._transitions.unschedulable.oldest()
+        if len(rows := self.backlog.waiting):
+            first = self.backlog.timestamp.item(rows.item(0))
+            oldest = first if oldest is None else min(oldest, first)
         if oldest is None:
             return None
         return (max(oldest + self.max_in_unschedulable, self.clock.now) // FLUSH_EVERY + 1) * FLUSH_EVERY
@@ -454,7 +501,7 @@ class SchedulingQueue:
     def next_time(self) -> int | None:
         """Return the next multiple of 30 seconds, or None if time events can affect no pod."""
         waiting = self._transitions.unschedulable
-        if not self._has_time_hints or len(waiting) == waiting.n_gated:
+        if not self._has_time_hints or (len(waiting) == waiting.n_gated and not len(self.backlog.waiting)):
             return None
         return (self.clock.now // TIME_EVENTS_EVERY + 1) * TIME_EVENTS_EVERY
 
@@ -463,17 +510,26 @@ class SchedulingQueue:
     @property
     def active(self) -> list[QueuedPod]:
         """The pods of activeQ, first to be popped first."""
+        self.release_all()
         return self._transitions.active.pods()
 
     @property
     def backoff(self) -> list[QueuedPod]:
         """The pods of backoffQ, first to leave first, those with errors last."""
+        self.release_all()
         return self._transitions.backoff.pods()
 
     @property
     def unschedulable(self) -> list[QueuedPod]:
         """The pods that wait for an event, gated ones included."""
+        self.release_all()
         return self._transitions.unschedulable.pods()
+
+    def waiting_pods(self) -> Iterator[Pod]:
+        """Yield the pods that are not in flight, in no particular order."""
+        waiting = self._transitions
+        places = waiting.active.pods(), waiting.backoff.pods(), waiting.unschedulable.pods()
+        return (item.pod for items in (*places, *self.backlog.items.values()) for item in items)
 
     @property
     def in_flight(self) -> list[QueuedPod]:
@@ -486,11 +542,12 @@ class SchedulingQueue:
 
     def lengths(self) -> dict[str, int]:
         """Return how many pods are in each place, as `scheduler_pending_pods` names the places."""
-        gated = self._transitions.unschedulable.n_gated
+        waiting, backlog = self._transitions, self.backlog
+        gated = waiting.unschedulable.n_gated
         return {
-            "active": len(self._transitions.active),
-            "backoff": len(self._transitions.backoff),
-            "unschedulable": len(self._transitions.unschedulable) - gated,
+            "active": len(waiting.active) + backlog.n_pods(backlog.active),
+            "backoff": len(waiting.backoff) + backlog.n_pods(backlog.backing_off),
+            "unschedulable": len(waiting.unschedulable) - gated + backlog.n_pods(backlog.waiting),
             "gated": gated,
         }
 

@@ -6,7 +6,6 @@ A pod is tried next (active), backs off after a failed attempt (backoff), or wai
 Source: kube-scheduler 1.34.1 backend/queue/scheduling_queue.go (moveToActiveQ, moveToBackoffQ).
 """
 
-from collections.abc import Mapping
 from typing import Final
 
 from ..events import events
@@ -21,7 +20,6 @@ from .requeue import Strategy
 from .unschedulable import UnschedulablePods
 
 _ADD_OR_UPDATE: Final = (str(events.POD_ADD), str(events.POD_UPDATE))
-_AFTER_BACKOFF: Final = Strategy.AFTER_BACKOFF  # looking up a member is slow
 
 
 class Transitions:
@@ -92,26 +90,6 @@ class Transitions:
         if strategy is Strategy.AFTER_BACKOFF and self.backoff.backs_off(item, self._clock.now):
             return self.to_backoff(item, event)
         return self.to_active(item, event)
-
-    def requeue_all(self, strategies: Mapping[QueuedPod, Strategy], event: str) -> None:
-        """Requeue the unschedulable pods that an event wakes.
-
-        A full cluster does this millions of times, so pods with a verdict are moved in bulk. They have passed
-        PreEnqueue, and have no group or claim that could change its result.
-        """
-        repeating = []
-        is_bulk = self._pop_early and not self._pre_enqueue.preempting
-        for item, strategy in strategies.items():
-            if is_bulk and item.verdict is not None and strategy is _AFTER_BACKOFF:
-                repeating.append(item)
-            elif strategy is not Strategy.SKIP:
-                self.requeue(item, strategy, event)
-        self.unschedulable.remove_all(repeating)
-        due = self.backoff.push_if_backing_off(repeating, self._clock.now)
-        if len(due) < len(repeating):
-            self._counts.incoming[BACKOFF, event] += len(repeating) - len(due)
-        for item in due:
-            self.to_active(item, event)
 
     def to_unschedulable(self, item: QueuedPod, event: str) -> str:
         """Move a pod to the unschedulable pods, where it waits for an event."""

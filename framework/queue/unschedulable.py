@@ -8,7 +8,7 @@ A pod's *traits* are the fields that a plugin's hints read (`HintPlugin.traits`)
 A pod is *gated* if a PreEnqueue plugin, its *gating plugin*, keeps it out of the active queue.
 """
 
-from collections.abc import Hashable, Iterable, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 
 from ..hints.registry import HintMap
 from .queued_pod import Group, QueuedPod
@@ -31,7 +31,8 @@ class UnschedulablePods:
     def __init__(self, hints: Mapping[str, HintMap]) -> None:
         self._hints = hints
         self.by_key: dict[str, QueuedPod] = {}
-        self._ungated: dict[str, QueuedPod] = {}  # in the order of their timestamps
+        self._ungated: dict[str, QueuedPod] = {}  # in the order of their failures, if `_is_sorted`
+        self._is_sorted = True
         # (profile, rejecting plugin) -> group key -> group.
         self._groups: dict[tuple[str, str], dict[Hashable, Group]] = {}
 
@@ -61,12 +62,14 @@ class UnschedulablePods:
         if not keeps_position:
             self._ungated.pop(key, None)
             if not item.gated:
+                if self._ungated and next(reversed(self._ungated.values())).sequence > item.sequence:
+                    self._is_sorted = False  # the backlog has released it
                 self._ungated[key] = item
         hints = self._hints[item.scheduler]
         item.groups = []
         for plugin in sorted(item.rejectors):
             siblings = self._groups.setdefault((item.scheduler, plugin), {})
-            group_key = (item.gating_plugin, item.pod.priority, _traits(item, plugin, hints))
+            group_key = (item.gating_plugin, item.pod.priority, traits_of(item, plugin, hints))
             group = siblings.get(group_key)
             if group is None:
                 group = siblings[group_key] = Group(
@@ -74,17 +77,6 @@ class UnschedulablePods:
                 )
             group.pods[key] = item
             item.groups.append(group)
-
-    def put_back(self, item: QueuedPod) -> None:
-        """Add an ungated pod whose version and rejectors are those that it had when it was last here."""
-        key = item.key
-        self.by_key[key] = self._ungated[key] = item
-        for group in item.groups:
-            if not group.pods and (current := group.siblings.setdefault(group.key, group)) is not group:
-                item.groups[item.groups.index(group)] = current
-                current.pods[key] = item
-            else:
-                group.pods[key] = item
 
     def remove(self, key: str) -> QueuedPod | None:
         """Take a pod by its key; None if it is not here."""
@@ -94,17 +86,6 @@ class UnschedulablePods:
             self._ungated.pop(key, None)
         return item
 
-    def remove_all(self, items: Iterable[QueuedPod]) -> None:
-        """Take some ungated pods that are here."""
-        by_key, ungated = self.by_key, self._ungated
-        for item in items:
-            key = item.key
-            del by_key[key], ungated[key]
-            for group in item.groups:  # `_leave_groups`, without the cost of a call
-                del group.pods[key]
-                if not group.pods:
-                    del group.siblings[group.key]
-
     def groups(self, scheduler: str, plugin: str) -> list[Group]:
         """Return the groups of a profile's pods that a plugin rejected."""
         return list(self._groups.get((scheduler, plugin), {}).values())
@@ -112,7 +93,7 @@ class UnschedulablePods:
     def older_than(self, time: int) -> list[QueuedPod]:
         """Return the ungated pods that were queued before a time (nanoseconds), oldest first."""
         old: list[QueuedPod] = []
-        for item in self._ungated.values():
+        for item in self._oldest_first():
             if item.timestamp >= time:
                 break
             old.append(item)
@@ -120,9 +101,14 @@ class UnschedulablePods:
 
     def oldest(self) -> int | None:
         """Return the earliest timestamp of an ungated pod (nanoseconds), or None."""
-        # Ungated pods are added only when an attempt fails, so they are in the order of their timestamps.
-        first = next(iter(self._ungated.values()), None)
+        first = next(self._oldest_first(), None)
         return None if first is None else first.timestamp
+
+    def _oldest_first(self) -> Iterator[QueuedPod]:
+        if not self._is_sorted:
+            self._ungated = dict(sorted(self._ungated.items(), key=lambda entry: entry[1].sequence))
+            self._is_sorted = True
+        return iter(self._ungated.values())
 
     def pods(self) -> list[QueuedPod]:
         """Return all pods, gated ones included, in the order in which they came."""
@@ -136,7 +122,7 @@ def _leave_groups(item: QueuedPod) -> None:
             del group.siblings[group.key]
 
 
-def _traits(item: QueuedPod, plugin: str, hints: HintMap) -> Hashable:
+def traits_of(item: QueuedPod, plugin: str, hints: HintMap) -> Hashable:
     """Return the fields of a pod that a plugin's hints read, cached for each version."""
     if item.traits_of is not item.pod:
         item.traits = {}

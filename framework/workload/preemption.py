@@ -96,7 +96,7 @@ def find_victims(
         return f"pod group preemption: {ineligible}"
 
     priority = min(pods[i].priority for i in info.pods)
-    running = np.flatnonzero(state.node_of >= 0).tolist()
+    running = np.flatnonzero(state.node_of >= 0).tolist() if priority > cluster.lowest_priority else []
     lower_priority_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
     if not lower_priority_units:
         return f"pod group preemption: {NO_VICTIMS.message}"

@@ -1,6 +1,7 @@
 """Repeating failed attempts in bulk gives the same bindings, times and counts as a cycle for each."""
 
 import random
+from dataclasses import replace
 from functools import partial
 
 import pytest
@@ -8,15 +9,16 @@ from support.builders.scenarios import pod, template, write_scenario
 from support.sweeps import seeds
 
 from kubestow.instances.scenarios.loader import load_scenario
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.simulation import greedy
 from kubestow.simulation.engine import Simulation
 from kubestow.simulation.summary import summary
 
-GATES = ("SchedulerQueueingHints", "SchedulerPopFromBackoffQ", "SchedulerAsyncPreemption")
+GATES = ("SchedulerQueueingHints", "SchedulerPopFromBackoffQ", "SchedulerAsyncPreemption", "WorkloadAwarePreemption")
 HOST = "kubernetes.io/hostname"
 
 
-def random_template(rng, name):
+def random_template(rng, name, has_rules=True):
     selector = {"matchLabels": {"app": name}}
     spread = {
         "maxSkew": 1,
@@ -32,7 +34,7 @@ def random_template(rng, name):
         *({"priorityClassName": "guarded"}, {"nodeSelector": {"rack": "n-0"}}),
         *({"topologySpreadConstraints": [spread]}, {"affinity": {"podAntiAffinity": apart}}),
     ]
-    result = template(name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules))
+    result = template(name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules if has_rules else rules[:4]))
     [container] = result["spec"]["containers"]
     container["resources"]["requests"]["memory"] = rng.choice(["1Gi", "30Gi", "50Gi"])
     container["ports"] = [{"containerPort": 80, "hostPort": 80}] if rng.random() < 0.1 else []
@@ -42,10 +44,16 @@ def random_template(rng, name):
 def random_scenario(folder, seed):
     """Return an overloaded cluster. Slow cycles let events, ticks and flushes fall into attempts."""
     rng = random.Random(seed)
-    kinds = [{"pod": random_template(rng, f"k{k}"), "runsFor": rng.choice([20, 60, 400])} for k in range(3)]
-    has_gangs = rng.random() < 0.15
-    kinds[0] |= {"count": 2, "weight": 0.1} if has_gangs else {}
-    arrivals = {"for": 150, "rate": 0.3, "pods": kinds, "onEviction": rng.choice(["drop", "restart"])}
+    run_times = rng.choice([[20, 60, 400], [60, 3000]])
+    has_rules = rng.random() < 0.6
+    kinds = [
+        {"pod": random_template(rng, f"k{k}", has_rules), "runsFor": rng.choice(run_times)} for k in range(3)
+    ]
+    n_gang_kinds = rng.choice([0, 1, 2])
+    for kind in kinds[:n_gang_kinds]:
+        kind |= {"count": rng.choice([2, 3, 5]), "weight": 0.3, **rng.choice([{}, {}, {"topologyKey": "rack"}])}
+    has_gangs = n_gang_kinds > 0
+    arrivals = {"for": 150, "rate": 0.2, "pods": kinds, "onEviction": rng.choice(["drop", "restart"])}
     guarded = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "guarded"}}
     objects = [guarded | {"value": 1, "allowDisruptionByPriorityGreaterThanOrEqual": 100}]
     if rng.random() < 0.3:
@@ -76,15 +84,18 @@ def random_scenario(folder, seed):
         "cycle": rng.choice(["0s", "1ms", "70ms", "250ms"]),
         "featureGates": ",".join(f"{gate}=false" for gate in GATES if rng.random() < 0.15),
     }
+    duration = 700 if max(run_times) < 700 else 4000
     path = write_scenario(
         *(folder, {"at": 0, "arrivals": arrivals}, *events),
-        **{"nodes": 4, "racks": 2, "objects": objects, "scheduler": scheduler, "duration": 700, "seed": seed},
+        **{"nodes": 4, "racks": 2, "objects": objects, "scheduler": scheduler, "duration": duration, "seed": seed},
         pace={"start": 1, "stop": 0 if has_gangs else rng.choice([0, 5])},
     )
-    return load_scenario(path)
+    scenario = load_scenario(path)
+    version = rng.choice([KubeVersion.V1_36, KubeVersion.V1_36, max(KubeVersion)])
+    return replace(scenario, snapshot=replace(scenario.snapshot, kube_version=version))
 
 
-def outcome(scenario, *, repeats):
+def outcome(scenario, *, repeats, logs=False):
     simulation = Simulation(scenario, partial(greedy.GreedyScheduler, repeats=repeats))
     world, bindings = simulation.world, []
 
@@ -93,9 +104,12 @@ def outcome(scenario, *, repeats):
             bindings.append((world.clock.now, new.key, new.spec.node_name))
 
     world.listeners.add(note_binding, "Pod")
+    log = []
+    simulation.record.sink = log.append if logs else None
     record = simulation.run()
-    queue = [(item.key, item.attempts, item.timestamp) for item in world.queue.unschedulable]
-    return bindings, summary(simulation), record.metrics, world.queue.counts, queue
+    queue = sorted((item.key, item.attempts, item.timestamp) for item in world.queue.unschedulable)
+    world.queue.counts.evaluations = 0  # the simulator's own calls
+    return bindings, summary(simulation), record.metrics, world.queue.counts, queue, log
 
 
 @pytest.mark.slow

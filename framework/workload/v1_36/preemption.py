@@ -130,6 +130,8 @@ def find_victims(
         return PreemptionResult(Code.UNSCHEDULABLE, ineligible)
 
     priority = info.group.priority or 0
+    if priority <= cluster.lowest_priority and not groups(cluster):  # listing the units is slow
+        return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
     lower_priority_units = sorted(
         (u for u in units_of(cluster, state) if u.priority < priority), key=lambda unit: unit.rank
     )
