@@ -22,7 +22,7 @@ from .notes import with_notes_and_conditions
 from .shown import Shown
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Callable, Iterable, Mapping
     from pathlib import Path
 
     from rich.console import RenderableType
@@ -403,6 +403,11 @@ class Simulated(Result):
 
     document: Mapping[str, Any]
     _metric_rows: tuple[Mapping[str, object], ...] = ()
+    _job_rows: Callable[[], Iterable[Mapping[str, object]]] = tuple
+
+    def jobs(self) -> Frame:
+        """Return the table of `--jobs` as a data frame, with a row for each scheduler and job."""
+        return self._frame(self._job_rows())
 
     def metrics(self) -> Frame:
         """Return the samples of `--metrics` as a data frame: scheduler, name, labels and value."""
@@ -417,12 +422,24 @@ class Simulated(Result):
             for seconds, value in zip(tier["seconds"], tier["values"], strict=True)
         )
 
-    def plot(self, path: str | Path) -> None:
-        """Draw the custom tiers over time into an `.svg`, `.png` or `.pdf` file."""
+    def plot(self, path: str | Path, figure: str = "") -> None:
+        """Draw `completion` times or custom `tiers` into an `.svg`, `.png` or `.pdf` file.
+
+        The default is `tiers` if the simulation has any.
+        """
+        from ..reports.plots.completion_times import completion_times
         from ..reports.plots.figures import tiers_over_time
         from ..reports.plots.images import save, with_extensions
 
-        save(str(path), lambda: with_extensions(tiers_over_time(self.document["runs"]), self.extensions))
+        runs = self.document["runs"]
+        figures = {
+            "completion": lambda: completion_times(self._job_rows()),
+            "tiers": lambda: tiers_over_time(runs),
+        }
+        figure = figure or ("tiers" if any(run.get("tiers") for run in runs.values()) else "completion")
+        if figure not in figures:
+            raise KubestowError(f"figure: must be completion or tiers, not {figure!r}")
+        save(str(path), lambda: with_extensions(figures[figure](), self.extensions))
 
     def report(self) -> RenderableType:
         """Return the report of `kubestow simulate`."""

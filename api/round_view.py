@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from functools import partial
+from math import inf
+from numbers import Real
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
@@ -12,6 +14,7 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.rules.groups import group_of
 from ..framework.state.state import State
 from ..models.errors import KubestowError
+from ..models.inputs.placements import Decisions
 from ..models.snapshot import Snapshot
 from .device_views import device_requests, devices, devices_after
 
@@ -102,6 +105,7 @@ class RoundView:
         self._pods = [self._pod(i) for i in range(len(cluster.pods))]
         self._pending = frozenset(cluster.pending)
         self._placements: dict[str, str | None] = {}
+        self._wake_after: float | None = None
         self.pending = tuple(self._pods[i] for i in cluster.pending)
         self.nodes = tuple(self._node(n) for n in range(cluster.n_nodes))
         for n in range(cluster.n_nodes):
@@ -110,7 +114,18 @@ class RoundView:
     @property
     def placements(self) -> dict[str, str | None]:
         """The decisions so far, which a scheduler returns: the node of each bound pod, None for a victim."""
-        return dict(self._placements)
+        decisions = Decisions(self._placements)
+        decisions.wake_after = self._wake_after
+        return decisions
+
+    def wake_after(self, seconds: float) -> None:
+        """Ask a simulation for another round after some time, even if nothing changes until then.
+
+        The earliest request counts. It is part of `placements`, and lasts until the next round.
+        """
+        if isinstance(seconds, bool) or not isinstance(seconds, Real) or not 0 < seconds < inf:
+            raise KubestowError(f"wake_after: must be a positive number of seconds, not {seconds!r}")
+        self._wake_after = min(float(seconds), self._wake_after or inf)
 
     def feasible(self, pod: PodView) -> list[NodeView]:
         """Return the nodes that pass every filter for an unbound pod, given the decisions so far.

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 from functools import partial
+from itertools import combinations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -26,8 +27,10 @@ from ..models.results.study import GIVEN
 from ..models.snapshot import Snapshot
 from ..planners.comparison.scenarios import Decide, scenario_conditions, simulation_of
 from ..reports.files.document import as_json
+from ..reports.files.job_table import check_table_name, table_content
 from ..reports.terminal.progress import ProgressReport
 from ..simulation import prometheus
+from ..simulation.job_table import job_rows
 from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_string
@@ -39,6 +42,7 @@ if TYPE_CHECKING:
     from ..models.inputs.placements import Placements
     from ..models.plan import Plan
     from ..simulation.engine import Simulation
+    from ..simulation.job_ledger import JobRecord
 
 Scheduler = str | Callable[[Snapshot], object]
 
@@ -56,6 +60,7 @@ def simulate(
     log: str | Path | None = None,
     metrics: str | Path | None = None,
     show_progress: bool = False,
+    jobs: str | Path | None = None,
 ) -> Simulated:
     """Simulate a cluster over time (docs/simulate.md).
 
@@ -64,8 +69,8 @@ def simulate(
     scenario : str, Path or Scenario
         A file or the name of a bundled scenario, loaded with `kube_version` and `feature_gates`.
     scheduler : str, callable, sequence or mapping
-        `greedy`, `optimal`, `both`, or a function as in `Study`, which plans a round at the interval of
-        optimal ones and is named `given`. Several may be listed, or mapped from their names.
+        `greedy`, `optimal`, `both`, or a function as in `Study`, which plans a round after each change
+        and is named `given`. Several may be listed, or mapped from their names.
     live : bool
         Replace the scenario's cluster and start time with those of kubectl's current cluster.
     context, kubeconfig : str
@@ -74,10 +79,16 @@ def simulate(
         Files to write: all events as JSON lines, and Prometheus metrics.
     show_progress : bool
         Write progress to stderr.
+    jobs : str or Path, optional
+        A `.csv` or `.parquet` file to write, with a row for each scheduler and job.
     """
     schedulers = _schedulers(scheduler)
-    if log and metrics and Path(log).resolve() == Path(metrics).resolve():
-        raise KubestowError("log and metrics must be different files")
+    files = {name: path for name, path in (("log", log), ("metrics", metrics), ("jobs", jobs)) if path}
+    for (one, path), (other, other_path) in combinations(files.items(), 2):
+        if Path(path).resolve() == Path(other_path).resolve():
+            raise KubestowError(f"{one} and {other} must be different files")
+    if jobs is not None:
+        check_table_name(str(jobs))
     for keyword, value in (("context", context), ("kubeconfig", kubeconfig)):
         require_string(keyword, value)
         if value and not live:
@@ -90,6 +101,7 @@ def simulate(
     with ExitStack() as stack:
         log_file = None if log is None else stack.enter_context(output_file(str(log)))
         metrics_file = None if metrics is None else stack.enter_context(output_file(str(metrics)))
+        jobs_file = None if jobs is None else stack.enter_context(output_file(str(jobs)))
         name_in_log = len(schedulers) > 1
         runs = {
             name: _run(simulation_of(scenario, each), name, log_file, name_in_log, show_progress)
@@ -97,11 +109,25 @@ def simulate(
         }
         if metrics_file is not None:
             metrics_file.write(prometheus.prometheus(runs))
+        records = {
+            name: (run.world.jobs.detached_records(), run.world.clock.now) for name, run in runs.items()
+        }
+        rows = partial(_job_rows, records, scenario.warm_up)
+        if jobs_file is not None:
+            jobs_file.write_bytes(table_content(str(jobs), list(rows())))
     conditions = merged_conditions(scenario_conditions(scenario))
     return Simulated(
         dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, conditions),
         tuple(prometheus.metric_rows(runs)),
+        rows,
     )
+
+
+def _job_rows(
+    records: Mapping[str, tuple[Sequence[JobRecord], int]], warm_up: int
+) -> Iterator[dict[str, object]]:
+    for name, (jobs, end) in records.items():
+        yield from ({"scheduler": name, **row} for row in job_rows(jobs, end, warm_up))
 
 
 def read_scenario(

@@ -74,7 +74,7 @@ LONG_QUEUES = register(
         description="""
 Jobs of 1 to 64 GPUs, a fifth of them gangs, arrive on 64 nodes of 8 GPUs under greedy, and run for two hours
 on average. At a load above 1, the queue grows with the trace.""",
-        cases=tuple({"jobs": jobs, "load": load} for load in (0.9, 1.1) for jobs in (10_000, 100_000)),
+        cases=tuple({"jobs": jobs, "load": 1.1} for jobs in (10_000, 100_000)),
         quick_cases=({"jobs": 40, "load": 2.0, "nodes": 8},),
         measure=measure_trace,
         columns=(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import combinations
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
@@ -45,6 +46,7 @@ Examples:
   kubestow simulate rolling-update --scheduler both
   kubestow simulate zone-outage --log events.jsonl --metrics metrics.prom
   kubestow simulate zone-outage --feature-gates SchedulerQueueingHints=false
+  kubestow simulate trace.yaml --jobs jobs.csv --plot completion.svg
   kubestow simulate tomorrow.yaml --live
 
 \b
@@ -59,7 +61,7 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
     shell_complete=lambda ctx, param, incomplete: [each for each in _BUILT_IN if each.startswith(incomplete)],
     default="greedy",
     show_default=True,
-    help="greedy is kube-scheduler's loop, and optimal solves periodic rounds; both runs the two. "
+    help="greedy is kube-scheduler's loop, and optimal solves rounds; both runs the two. "
     "python:MODULE:FUNCTION runs greedy and your scheduler.",
 )
 @click.option("--log", metavar="FILE", type=click.Path(dir_okay=False), help="Write all events (JSON lines).")
@@ -68,6 +70,18 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
     metavar="FILE",
     type=click.Path(dir_okay=False),
     help="Write metrics in Prometheus text format.",
+)
+@click.option(
+    "--jobs",
+    metavar="FILE",
+    type=click.Path(dir_okay=False),
+    help="Write a row for each job: .csv or .parquet.",
+)
+@click.option(
+    "--plot",
+    metavar="FILE",
+    type=click.Path(dir_okay=False),
+    help="Plot the distribution of completion times: .svg, .png or .pdf.",
 )
 @harmless_option
 @gates_option
@@ -79,6 +93,8 @@ def simulate(
     scheduler: str,
     log: str | None,
     metrics: str | None,
+    jobs: str | None,
+    plot: str | None,
     feature_gates: str,
     kube_version: KubeVersion | None,
     printing: Printing,
@@ -93,6 +109,7 @@ def simulate(
     from ..api import simulations
     from ..api.clusters import Cluster
     from ..instances import scenarios
+    from ..models.output_file import require_writable
 
     if scheduler not in _BUILT_IN and not scheduler.startswith("python:"):
         message = f"{scheduler!r} is not one of {', '.join(_BUILT_IN)} or python:MODULE:FUNCTION."
@@ -102,8 +119,15 @@ def simulate(
     reject_options_without_live(cli_options)
     if scenario is None and cli_options["live"]:
         raise click.UsageError("--live requires a SCENARIO with events and a duration")
-    if log and metrics and Path(log).resolve() == Path(metrics).resolve():
-        raise click.UsageError("--log and --metrics must be different files")
+    files = {"--log": log, "--metrics": metrics, "--jobs": jobs, "--plot": plot}
+    for (one, path), (other, other_path) in combinations(files.items(), 2):
+        if path and other_path and Path(path).resolve() == Path(other_path).resolve():
+            raise click.UsageError(f"{one} and {other} must be different files")
+    if plot is not None:
+        from ..reports.plots.images import check_figure_name
+
+        check_figure_name(plot)
+        require_writable(plot)
     name = scenarios.NAMES[0] if scenario is None else scenario
     live = target_of(cli_options) if cli_options["live"] else None
     with progress_display() as progress:
@@ -114,6 +138,8 @@ def simulate(
     log_loaded(loaded.snapshot)
     schedulers = [scheduler] if scheduler in _BUILT_IN else ["greedy", scheduler]
     result = simulations.simulate(
-        loaded, scheduler=schedulers, log=log, metrics=metrics, show_progress=not is_quiet()
+        loaded, scheduler=schedulers, log=log, metrics=metrics, jobs=jobs, show_progress=not is_quiet()
     )
     printing.emit(result.dump(), result.report)
+    if plot is not None:
+        result.plot(plot, "completion")

@@ -125,4 +125,7 @@ def _outcome(run: Mapping[str, Any]) -> str:
         outcome = f"{jobs['scheduled']} of {arrived} scheduled, {jobs['pending']} pending or lost"
     else:
         outcome = f"{count(pods['scheduled'], 'pod')} scheduled, {pods['waiting']} pending"
-    return f"{outcome} at the end, {count(run['evictions'], 'eviction')}"
+    outcome += f" at the end, {count(run['evictions'], 'eviction')}"
+    if run.get("provenRounds") is not None:
+        outcome += f"; {run['provenRounds']} of {count(run['rounds'], 'round')} proven"
+    return outcome

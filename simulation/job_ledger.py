@@ -31,6 +31,8 @@ class JobRecord:
 
     Attributes
     ----------
+    name : str
+        `namespace/name` of its first pod or gang.
     requests : Amounts
         Those of each of its `size` pods.
     duration, remaining : int or None
@@ -45,14 +47,15 @@ class JobRecord:
         The time after the warm-up for which it was placed, without attempts whose progress was lost.
     interruptions, lost : int
         How often it was interrupted after the warm-up, and the run time that its pods lost by that.
-    running_since, ended : int or None
-        When all its pods had started, and when it completed or was deleted.
+    first_placed, running_since, ended : int or None
+        When it was first placed, when all its current pods had started, and when it completed or was deleted.
     pods : dict
         Its pending and running pods, by uid.
     on_stop : callable or None
         Called with the job and its other pods, if it loses a pod before it completes.
     """
 
+    name: str
     arrival: int
     priority: int
     labels: Mapping[str, str]
@@ -73,6 +76,7 @@ class JobRecord:
     n_retries: int = 0
     useful: int = 0
     lost: int = 0
+    first_placed: int | None = None
     running_since: int | None = None
     ended: int | None = None
     pods: dict[str, Pod] = field(default_factory=dict)
@@ -111,13 +115,22 @@ class JobLedger:
         """The number of jobs that have a pending pod."""
         return len(self._queued)
 
-    def arrive(self, pod: Pod, size: int, duration: int | None, *, resumes: bool = False) -> JobRecord:
+    def arrive(
+        self, name: str, pod: Pod, size: int, duration: int | None, *, resumes: bool = False
+    ) -> JobRecord:
         """Record a new job of `size` pods like `pod`."""
         now, requests = self._clock.now, self._usage.requests(pod)
         labels = pod.metadata.labels
-        job = JobRecord(now, pod.priority, labels, requests, size, duration, duration, resumes, now)
+        job = JobRecord(name, now, pod.priority, labels, requests, size, duration, duration, resumes, now)
+        self._usage.start()
         self.records.append(job)
         return job
+
+    def detached_records(self) -> list[JobRecord]:
+        """Return the records of a finished run, without the callbacks that would keep all of it in memory."""
+        for job in self.records:
+            job.on_stop = None
+        return self.records
 
     def expect(self, key: str, job: JobRecord) -> None:
         """Assign the next pod with this key to a job."""
@@ -160,7 +173,7 @@ class JobLedger:
             job = vacant.popleft()
         if job is None:
             run_time = pod.metadata.annotations.get(RUNS_FOR)
-            job = self.arrive(pod, 1, None if run_time is None else int(run_time))
+            job = self.arrive(pod.key, pod, 1, None if run_time is None else int(run_time))
         if not job.n_retries:
             job.priority = pod.priority  # admission has resolved it by now
             job.is_initial = bool(pod.spec.node_name)
@@ -178,6 +191,8 @@ class JobLedger:
             self._dequeue(job)
             self._end_wait(job)
             job.since, job.is_placed = now, True
+            if job.first_placed is None:
+                job.first_placed = now
             self.n_placed += job.duration is not None
 
     def _end_wait(self, job: JobRecord) -> None:

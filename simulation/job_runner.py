@@ -39,7 +39,10 @@ class JobRunner:
     def submit(self, job: TimedJob, on_eviction: OnEviction) -> None:
         """Create the pods of a job that arrives now."""
         job = job._replace(name=job.name or self._numbered(job.pod.metadata.name))
-        record = self._world.jobs.arrive(job.pod, job.size, job.runs_for, resumes=on_eviction == "resume")
+        key = f"{job.pod.namespace}/{job.name}"
+        record = self._world.jobs.arrive(
+            key, job.pod, job.size, job.runs_for, resumes=on_eviction == "resume"
+        )
         if job.pod.metadata.controller is None:
             record.on_stop = partial(self._stopped, job, on_eviction)
         self._create(job, record, job.name)

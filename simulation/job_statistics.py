@@ -50,13 +50,8 @@ def _label_name(label: str) -> str:
 
 def _statistics(world: World, jobs: Sequence[JobRecord], resources: Sequence[str]) -> dict[str, Any]:
     now, warm_up = world.clock.now, world.scenario.warm_up
-    arrived = [job for job in jobs if not job.is_initial and job.arrival >= warm_up]
+    arrived = [job for job in jobs if is_measured(job, warm_up)]
     finite = [job for job in arrived if job.duration is not None]
-    completions = [_earliest_end(job, now) - job.arrival for job in finite]
-    slowdowns = [
-        max(1.0, completion / max(job.duration or 0, _SLOWDOWN_BOUND))
-        for job, completion in zip(finite, completions, strict=True)
-    ]
     useful_time: Counter[str] = Counter()
     for job in jobs:
         is_running = job.is_placed and job.ended is None
@@ -70,7 +65,7 @@ def _statistics(world: World, jobs: Sequence[JobRecord], resources: Sequence[str
     downtime = sum(
         job.wait_after_warm_up + (now - max(job.since, warm_up) if _is_waiting(job) else 0)
         for job in jobs
-        if job.is_initial or job.arrival < warm_up
+        if not is_measured(job, warm_up)
     )
     return {
         "arrived": len(arrived),
@@ -78,9 +73,9 @@ def _statistics(world: World, jobs: Sequence[JobRecord], resources: Sequence[str
         "completed": sum(job.is_completed for job in arrived),
         "pending": sum(map(_is_waiting, jobs)),
         "interruptions": sum(job.interruptions for job in jobs),
-        "waitSeconds": _distribution([_wait(job, now) / SECOND for job in arrived]),
-        "completionSeconds": _distribution([time / SECOND for time in completions]),
-        "slowdown": _distribution(slowdowns),
+        "waitSeconds": _distribution([total_wait(job, now) / SECOND for job in arrived]),
+        "completionSeconds": _distribution([completion_time(job, now) / SECOND for job in finite]),
+        "slowdown": _distribution([slowdown(job, now) for job in finite]),
         "makespanSeconds": round(makespan / SECOND, 3) if finite else None,
         "downtimeSeconds": round(downtime / SECOND, 3),
         "lostWorkSeconds": round(sum(job.lost for job in jobs) / SECOND, 3),
@@ -92,7 +87,23 @@ def _is_waiting(job: JobRecord) -> bool:
     return not job.is_placed and job.ended is None
 
 
-def _wait(job: JobRecord, now: int) -> int:
+def is_measured(job: JobRecord, warm_up: int) -> bool:
+    """Whether a job's times count in the distributions."""
+    return not job.is_initial and job.arrival >= warm_up
+
+
+def completion_time(job: JobRecord, now: int) -> int:
+    """Return the time from a job's arrival to its end, or a lower bound."""
+    return _earliest_end(job, now) - job.arrival
+
+
+def slowdown(job: JobRecord, now: int) -> float:
+    """Return a job's bounded slowdown."""
+    return max(1.0, completion_time(job, now) / max(job.duration or 0, _SLOWDOWN_BOUND))
+
+
+def total_wait(job: JobRecord, now: int) -> int:
+    """Return the time in which a job has lacked a bound pod."""
     return job.wait + (now - job.since if _is_waiting(job) else 0)
 
 

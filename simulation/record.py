@@ -42,6 +42,8 @@ class Record:
     evictions, violations, fallbacks : int
         The numbers of pods evicted (by preemption or drains), evicted in violation of a budget, and bound
         with a constraint that fell back.
+    rounds, proven_rounds : int
+        The rounds that were planned, and those of them that the solver proved optimal; None without it.
     victims : list of Pod
         The preempted pods, as they were before.
     notes : list of str
@@ -61,6 +63,7 @@ class Record:
         self.violations = 0
         self.fallbacks = 0
         self.rounds = 0
+        self.proven_rounds: int | None = None
         self.notes: list[str] = []
         self._warm_up_totals: dict[str, float] = {}
         self._pending_since: dict[str, int] = {}

@@ -33,7 +33,8 @@ def summary(run: Simulation) -> dict[str, Any]:
     - `attempts.wasted` are the scheduling attempts that did not bind their pod.
     - `violations` are the evictions that violated a PodDisruptionBudget.
     - `fallbacks` are the pods bound with a spread constraint that fell back to a soft one (KEP-3990).
-    - `rounds` is the number of rounds that an optimal or a user's scheduler planned.
+    - `rounds` is the number of rounds that an optimal or a user's scheduler planned, and `provenRounds`
+      that of the optimal ones that were proven within their limit.
     - `tiers` has the samples of users' tiers, if there are any.
     - `hints` counts queueing hints, which decide whether an event requeues a pending pod. kube-scheduler
       would call `asked` of them, and `queue` of those requeue the pod. The simulator calls only `run`,
@@ -54,6 +55,7 @@ def summary(run: Simulation) -> dict[str, Any]:
         "attempts": {"total": sum(record.metrics.attempts.values()), "wasted": record.wasted},
         **record.totals(),
         "rounds": record.rounds,
+        **({} if record.proven_rounds is None else {"provenRounds": record.proven_rounds}),
         "hints": {
             "asked": sum(queue_counts.hints.values()),
             "queue": sum(

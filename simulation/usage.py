@@ -1,4 +1,6 @@
-"""Integrate the capacity, allocation and fragmentation of each resource over time, after the warm-up.
+"""Integrate the capacity, allocation and fragmentation of each resource over time.
+
+The integrals begin with the first job, or at the end of the warm-up if that is later.
 
 Free capacity is *fragmented* while a pending job would fit into the cluster's total free capacity. This is
 the "loss of capacity" of the literature on parallel job scheduling, limited to jobs that are small enough.
@@ -30,7 +32,8 @@ class Usage:
 
     def __init__(self, clock: VirtualClock, warm_up: int) -> None:
         self._clock = clock
-        self._updated = warm_up
+        self._warm_up = warm_up
+        self._updated: int | None = None
         self.capacity_time: Counter[str] = Counter()
         self.allocated_time: Counter[str] = Counter()
         self.fragmented_time: Counter[str] = Counter()
@@ -39,6 +42,11 @@ class Usage:
         self._demands: Counter[tuple[Amounts, int]] = Counter()  # pending jobs by requests and size
         self._requests: dict[int, tuple[object, Amounts]] = {}  # by the `id` of a spec's containers
         self._held: dict[str, Amounts] = {}  # by the key of a pod on a node
+
+    def start(self) -> None:
+        """Record that a job has arrived."""
+        if self._updated is None:
+            self._updated = max(self._warm_up, self._clock.now)
 
     def requests(self, pod: Pod) -> Amounts:
         """Return a pod's non-zero requests."""
@@ -87,7 +95,7 @@ class Usage:
 
     def advance(self) -> None:
         """Extend the integrals to the current time."""
-        elapsed = self._clock.now - self._updated
+        elapsed = 0 if self._updated is None else self._clock.now - self._updated
         if elapsed <= 0:
             return
         self._updated = self._clock.now

@@ -76,6 +76,7 @@ class World:
         self.clock = VirtualClock()
         self.agenda = Agenda(self.clock)
         self.horizon = 0
+        self._n_other_changes = 0
         self.objects = ObjectStore()
         self.queue = SchedulingQueue(
             self.objects,
@@ -118,6 +119,11 @@ class World:
             self.put(pod)
 
     @property
+    def version(self) -> int:
+        """A number that increases with every change of an object."""
+        return self.objects.n_pod_changes + self._n_other_changes
+
+    @property
     def now(self) -> datetime:
         """The current virtual time as a timestamp, to the microsecond."""
         moment, timestamp = self._cached_time
@@ -138,6 +144,7 @@ class World:
             assert old is None or isinstance(old, Pod)
             self._change_pod(old, item if new is not None else None)
             return
+        self._n_other_changes += 1
         if not isinstance(item, PodOwner) or is_built_in(item):  # only `owners` has the custom workloads
             self._handlers.change(old, new)
             self.index.record_change(old, new)

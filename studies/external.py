@@ -165,7 +165,7 @@ class ExternalScheduler:
         output, seconds = self._output_of(snapshot_json(snapshot))
         return parse_placements(snapshot, source, [(source, output)]), seconds
 
-    def call(self, job: Callable[[SchedulerFunction | None], T]) -> T:
+    def call(self, job: Callable[[SchedulerFunction | None], T], *, is_timed: bool = True) -> T:
         """Run a job in another process, with the Python function, or with None if the scheduler is greedy.
 
         The process has the active extensions, but those that only steer greedy are left to a function.
@@ -173,7 +173,7 @@ class ExternalScheduler:
         inherited = tuple(each for each in ACTIVE if self.extensions or each.kind not in _GREEDY_ONLY)
         code = HostedCode(self.function, self.extensions, inherited, self._working_folder)
         with self._attributed(), borrowed(code, partial(FunctionHost, code)) as host:
-            return host.call(job, self.timeout)
+            return host.call(job, self.timeout, is_timed=is_timed)
 
     @property
     def uses_services(self) -> bool:

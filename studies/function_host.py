@@ -86,7 +86,7 @@ class FunctionHost:
         """See `Service`."""
         self._group.close()
 
-    def call(self, job: Callable[[Any], T], timeout: float) -> T:
+    def call(self, job: Callable[[Any], T], timeout: float, *, is_timed: bool = True) -> T:
         """Return `job(function)`; raise ProgramFailure after a crash, or `timeout` seconds of the job."""
         group, process = self._group, self._process
         assert process.stdin is not None
@@ -98,7 +98,9 @@ class FunctionHost:
         size = group.size_of("output")
         os.write(process.stdin.fileno(), b"\n")
         group.wait_for(lambda: group.size_of("output") > size, process, limit, "while importing its code")
-        group.wait_for(lambda: group.size_of("output") > size + 1, process, timeout)
+        group.wait_for(
+            lambda: group.size_of("output") > size + 1, process, timeout if is_timed else float("inf")
+        )
         self._is_busy = False
         result: T = pickle.loads((group.folder / "result").read_bytes())
         return result

@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
     from ..models.plan import Sense
 
-MEASURES_VERSION: Final = 2
+MEASURES_VERSION: Final = 3
 """Part of each run's id, so that a resumed study never mixes two definitions of a measure."""
 
 _STATISTICS: Final = ("mean", "p50", "p90", "p95", "p99", "max")
@@ -42,6 +42,31 @@ _KINDS: Final = frozenset(
     )
 )
 
+_STATISTIC_WORDS: Final = {"mean": "mean", "p50": "median", "max": "largest"}
+_WORDS: Final = {
+    **{kind: (f"jobs {kind}", "") for kind in ("arrived", "scheduled", "completed", "pending")},
+    **{kind: (kind, "%") for kind in _BY_RESOURCE},
+    **{
+        _DISTRIBUTIONS[key].format(name.title()): (
+            f"{_STATISTIC_WORDS.get(name, name[1:] + 'th percentile of')} {words}",
+            unit,
+        )
+        for key, words, unit in (
+            ("waitSeconds", "wait", "seconds"),
+            ("completionSeconds", "completion time", "seconds"),
+            ("slowdown", "slowdown", "factor"),
+        )
+        for name in _STATISTICS
+    },
+    "violations": ("PDB violations", ""),
+    "evicted": ("pods evicted", ""),
+    "makespanSeconds": ("makespan", "seconds"),
+    "downtimeSeconds": ("downtime of earlier jobs", "seconds"),
+    "lostWorkSeconds": ("lost work", "seconds"),
+    "nodeHours": ("node time", "hours"),
+}
+"""The words and the unit of each kind of measure."""
+
 ADDITIVE: Final = (*(name for name in _SCALARS if name != "makespanSeconds"), "utilisation")
 """The kinds of measures that are sums over jobs, and so are 0 for a group without jobs."""
 
@@ -57,6 +82,15 @@ def is_built_in_measure(name: str) -> bool:
 def is_share(name: str) -> bool:
     """Whether a measure is a share of a resource's capacity."""
     return name not in _BY_RESOURCE and base_name(name) in _BY_RESOURCE
+
+
+def description_of(name: str) -> str:
+    """Return a measure in words, with its unit. A user's tier keeps its name."""
+    kind = base_name(name)
+    if kind not in _WORDS:
+        return name
+    words, unit = _WORDS[kind]
+    return ", ".join(filter(None, (words, name[len(kind) + 1 : -1]))) + (f" ({unit})" if unit else "")
 
 
 def measures(summary: Mapping[str, Any]) -> list[Measure]:
@@ -86,7 +120,10 @@ def run_notes(summary: Mapping[str, Any]) -> list[str]:
     """Return the notes on a run, including any on how to read its measures."""
     jobs = summary["jobs"]
     caveat = f"times are lower bounds, since jobs are pending or lost at the end: {jobs['pending']}"
-    return [*summary["notes"], *([caveat] if jobs["pending"] else [])]
+    notes = [*summary["notes"], *([caveat] if jobs["pending"] else [])]
+    if n_unproven := summary["rounds"] - summary.get("provenRounds", summary["rounds"]):
+        notes.append(f"optimal rounds that were not proven: {n_unproven} of {summary['rounds']}")
+    return notes
 
 
 def _all_measures(summary: Mapping[str, Any]) -> dict[str, Measure]:

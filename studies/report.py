@@ -102,12 +102,12 @@ def statistics_of(
         confidence=settings.confidence,
         resamples=settings.resamples,
         seed=settings.seed,
-        matchups=matchups(results),  # wins and losses between schedulers
+        matchups=matchups(results, tiers),  # wins and losses between schedulers
         shares=shares(pairs, settings),  # how often a scheduler is optimal
         gaps=gaps(pairs, settings),  # how far it is behind the best plan
         values=means,
         differences=differences,
-        contests=contests(results, contents.weights),  # wins and losses between variants
+        contests=contests(results, contents.weights, tiers),  # wins and losses between variants
         survival=survival(rounds),  # the share of runs still unproven over time
         profiles=profiles(rounds),  # performance profiles of the time to proof
     )

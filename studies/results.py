@@ -7,6 +7,7 @@ source, and its *axes* are the generator arguments in which they differ.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from itertools import groupby
@@ -93,7 +94,7 @@ class Result:
                 totals[kind] = totals.get(kind, 0) + value
         return values | {kind: total for kind, total in totals.items() if kind not in values}
 
-    @property
+    @cached_property
     def senses(self) -> dict[str, Sense]:
         """Whether each of the `values` is maximised or minimised. A round has all totals but the weight."""
         senses = {row.tier or "": row.sense or "max" for row in (*self.tiers, *self.details)}
@@ -125,15 +126,30 @@ def outcome(one: Result, other: Result) -> int | None:
 
     A failed or invalid run loses to any valid one, and ties with another such run.
     """
+    return decision(one, other)[0]
+
+
+def decision(one: Result, other: Result, tiers: Sequence[str] = ()) -> tuple[int | None, str]:
+    """Return the `outcome`, by these tiers if there are any, and the tier that decides it, if one does."""
     if not (one.valid and other.valid):
-        if one.valid == other.valid:
-            return 0
-        return 1 if one.valid else -1
-    if one.names != other.names:
-        return None
-    if one.vector == other.vector:
-        return 0
-    return 1 if one.vector < other.vector else -1
+        return one.valid - other.valid, ""
+    senses = one.senses
+    if tiers:
+        names = [name for name in tiers if name in senses and name in other.senses]
+    else:
+        names = [name or "" for name in one.names]
+    if (not names) if tiers else one.names != other.names:
+        return None, ""
+    for name in names:
+        value, other_value = one.values.get(name, 0), other.values.get(name, 0)
+        if value != other_value:
+            return (1 if (value > other_value) == (senses[name] == "max") else -1), name
+    return 0, ""
+
+
+def deciding_tiers(names: Iterable[str]) -> tuple[str, ...]:
+    """Return the distinct tiers of some decisions, the most frequent first."""
+    return tuple(name for name, _ in Counter(sorted(filter(None, names))).most_common())
 
 
 def best_runs(results: Iterable[Result]) -> dict[tuple[str, str], dict[str, Result]]:

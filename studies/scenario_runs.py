@@ -22,12 +22,15 @@ from ..planners.comparison.scenarios import simulated_summary
 from .axes import with_arguments
 from .measures import MEASURES_VERSION
 from .origins import Instance, Origin, digest_of, resolve_path
+from .round_timeout import restart_timeout, timeout
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
+    from ..models.inputs.placements import Placements
     from ..models.inputs.scenario import Scenario
     from ..models.inputs.study_file import Source
+    from ..models.plan import Plan
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
     from .external import ExternalScheduler, SchedulerFunction
@@ -102,14 +105,20 @@ def simulate_with(
         return simulated_summary(scenario, scheduler, options)
     if scheduler.command:
         return simulated_summary(scenario, scheduler.place, options)
-    return scheduler.call(partial(_simulate_function, scenario, options, f"scheduler {scheduler.name}"))
+    job = partial(_simulate_function, scenario, options, f"scheduler {scheduler.name}", scheduler.timeout)
+    return scheduler.call(job, is_timed=False)
 
 
 def _simulate_function(
-    scenario: Scenario, options: SolveOptions, source: str, schedule: SchedulerFunction | None
+    scenario: Scenario, options: SolveOptions, source: str, seconds: float, schedule: SchedulerFunction | None
 ) -> tuple[dict[str, Any], float]:
+    """Simulate with a limit on each round. Greedy with plugins has none, so its limit is on any progress."""
     if schedule is None:
-        return simulated_summary(scenario, "greedy", options)
-    return simulated_summary(
-        scenario, lambda each: returned_placements(each, source, schedule(each)), options
-    )
+        with timeout(seconds):
+            return simulated_summary(scenario, "greedy", options, lambda _: restart_timeout(seconds))
+
+    def decide(snapshot: Snapshot) -> Placements | Plan:
+        with timeout(seconds):
+            return returned_placements(snapshot, source, schedule(snapshot))
+
+    return simulated_summary(scenario, decide, options)

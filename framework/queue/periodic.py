@@ -20,7 +20,7 @@ def next_work(queue: SchedulingQueue) -> tuple[int, str] | None:
 
     If due at the same time, the tick comes before the flush, and the flush before the time event.
     """
-    if not queue.has_waiting:
+    if queue.is_paused or not queue.has_waiting:
         return None
     first = None
     for time, name in ((queue.next_tick(), TICK), (queue.next_flush(), FLUSH), (queue.next_time(), TIME)):

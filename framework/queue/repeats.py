@@ -62,7 +62,7 @@ class Repeater:
         return self._advance(until)
 
     def _is_only_backlog(self) -> bool:
-        return len(self._backlog.waiting) + len(self._backlog.active) > 0 and not self._queue.has_other_timers
+        return len(self._backlog.waiting) + len(self._backlog.active) > 0 and not self._queue.n_ungated
 
     def _advance(self, until: int) -> int | None:
         """Alternate between attempts and periodic work; return as `repeat_until`."""

@@ -102,6 +102,8 @@ class SchedulingQueue:
     sequence : int
         The last `QueuedPod.sequence`.
     backlog : Backlog
+    is_paused : bool
+        Whether its periodic work is left out, because no retry could have a new outcome.
     """
 
     def __init__(
@@ -127,6 +129,7 @@ class SchedulingQueue:
         self.counts = QueueCounts()
         self.preempting: set[str] = set()
         self.cycle = 0
+        self.is_paused = False
         self._pop_early = gates.enabled("SchedulerPopFromBackoffQ")
         self.sequence = 0
         self._cycle_of_latest_event = -1  # upstream's moveRequestCycle
@@ -474,10 +477,10 @@ class SchedulingQueue:
         return len(self.backlog.items) > len(self.backlog.active)
 
     @property
-    def has_other_timers(self) -> bool:
-        """Whether periodic work may retry a pod outside the backlog."""
+    def n_ungated(self) -> int:
+        """The number of pods outside the backlog that periodic work may retry."""
         waiting = self._transitions
-        return bool(len(waiting.backoff) or len(waiting.unschedulable) > waiting.unschedulable.n_gated)
+        return len(waiting.backoff) + len(waiting.unschedulable) - waiting.unschedulable.n_gated
 
     def next_tick(self) -> int | None:
         """Return the next whole second at which a tick moves a pod, None without pods in backoffQ."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from pydantic import ValidationError
@@ -60,7 +61,7 @@ def returned_placements(snapshot: Snapshot, source: str, result: object) -> Plac
         problem = f"must return a mapping of pods to nodes or a Solution, not {type(result).__name__}"
         raise InputError(source, "", "", problem)
     pairs = ((str(pod), None if node is None else str(node)) for pod, node in result.items())
-    return named_placements(snapshot, source, pairs)
+    return replace(named_placements(snapshot, source, pairs), wake_after=getattr(result, "wake_after", None))
 
 
 def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str, str | None]]) -> Placements:

@@ -224,8 +224,6 @@ def _delays(scheduler: Section, optimal: Section, pace: Section) -> Delays:
         time_limit_seconds=optimal.duration("budget", default_time_limit) / SECOND,
     )
     pace.close()
-    if delays.optimal_interval <= 0:
-        raise optimal.error("every", "must be longer than 0s")
     if delays.time_limit_seconds <= 0:
         raise optimal.error("budget", "must be longer than 0s")
     return delays

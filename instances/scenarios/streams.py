@@ -130,7 +130,7 @@ def until_jobs_end(scenario: Scenario) -> Scenario:
     otherwise shorten their waits.
     """
     delays = scenario.delays
-    overhead = delays.start + delays.cycle + delays.optimal_interval
+    overhead = delays.start + delays.cycle + (delays.optimal_interval or 5 * SECOND)  # time to react
     duration, overtime, drops = 0, 0, False
     for event in scenario.events:
         action, length = event.action, 0

@@ -21,6 +21,8 @@ class Placements:
         Whether the source is a dump, in which a pod may be gone without having been preempted.
     allocations : tuple of dict
         Devices of ResourceClaims, as in `Plan.allocations`.
+    wake_after : float or None
+        In a simulation, the seconds after which the scheduler asks to be called even if nothing changes.
     """
 
     source: str
@@ -29,3 +31,10 @@ class Placements:
     observed: bool = False
     allocations: tuple[dict[str, Any], ...] = ()
     notes: tuple[str, ...] = ()
+    wake_after: float | None = None
+
+
+class Decisions(dict[str, str | None]):
+    """What `RoundView.placements` returns: the node of each pod, and `wake_after` as in `Placements`."""
+
+    wake_after: float | None = None

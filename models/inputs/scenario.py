@@ -268,7 +268,7 @@ class Delays:
     driver : int
         How long a DRA driver takes to prepare a new ResourceClaim; 0 means no driver.
     optimal_interval : int
-        The interval between two rounds of the optimal scheduler.
+        The interval between two rounds of the optimal or a user's scheduler; 0 if they follow each change.
     time_limit_seconds : float
         The time limit of each optimal round, in seconds of wall time.
     resubmit : int
@@ -282,7 +282,7 @@ class Delays:
     retry: int = 5 * SECOND
     unreachable_toleration: int = 300 * SECOND
     driver: int = 0
-    optimal_interval: int = 5 * SECOND
+    optimal_interval: int = 0
     time_limit_seconds: float = 10.0
     resubmit: int = SECOND
 

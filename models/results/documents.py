@@ -283,6 +283,7 @@ class SimulatedRun(PlanModel):
     fallbacks: int
     node_hours: float
     rounds: int
+    proven_rounds: int | None = None
     hints: HintCounts
     notes: list[str]
     tiers: dict[str, SampledTier] | None = None

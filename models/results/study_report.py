@@ -50,9 +50,12 @@ class Matchup(_PairedComparison, _OfFamily):
         Instances excluded because different releases of kubestow stored different tiers.
     p, adjusted_p : float or None
         Two-sided p-value of the sign test, and the same after Holm's correction; None if all are ties.
+    decided_by : tuple of str
+        The tiers or measures that decided a win or a loss, the most frequent first.
     """
 
     adjusted_p: float | None
+    decided_by: tuple[str, ...] = ()
 
 
 class GreedyShare(_OfFamily):
@@ -214,11 +217,12 @@ class Contest(_PairedComparison, _OfScheduler):
         From the first variant's point of view.
     incomparable : int
         Instances excluded because their tiers differ.
-    p, adjusted_p : float or None
+    p, adjusted_p, decided_by
         As in `Matchup`.
     """
 
     adjusted_p: float | None = None
+    decided_by: tuple[str, ...] = ()
 
 
 class SurvivalStep(PlanModel):

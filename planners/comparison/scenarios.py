@@ -51,16 +51,24 @@ def simulation_of(
 
 
 def simulated_summary(
-    scenario: Scenario, scheduler: str | Decide, options: SolveOptions
+    scenario: Scenario,
+    scheduler: str | Decide,
+    options: SolveOptions,
+    progress: Callable[[float], None] | None = None,
 ) -> tuple[dict[str, Any], float]:
     """Run a scenario, and return its summary and the wall time in seconds."""
     start, run = monotonic(), simulation_of(scenario, scheduler, options)
-    run.run()
+    run.run(progress)
     return summary(run), monotonic() - start
 
 
-def _own_round(decide: Decide, world: World, snapshot: Snapshot, options: SolveOptions) -> SolvedRound:
-    """Replay a user's decisions; raise KubestowError, with the virtual time, if they are invalid."""
+def _own_round(
+    decide: Decide, world: World, snapshot: Snapshot, options: SolveOptions
+) -> tuple[SolvedRound, float | None]:
+    """Replay a user's decisions, and return them with their `wake_after`.
+
+    Raise KubestowError, with the virtual time, if they are invalid.
+    """
     from .given import score_given
 
     try:
@@ -77,7 +85,7 @@ def _own_round(decide: Decide, world: World, snapshot: Snapshot, options: SolveO
         raise KubestowError(f"{world.scenario.name} at {world.clock.now / SECOND:g} s: {error}") from error
     for note in notes:
         world.record.note(Note.of(note).uncounted)  # so that it appears once
-    return solved
+    return solved, decisions.wake_after if isinstance(decisions, Placements) else None
 
 
 def _check_preemption_of_peers(solved: SolvedRound, source: str, scenario: Scenario) -> None:

@@ -1,16 +1,13 @@
 """A scheduler for simulations that solves optimal rounds, in place of kube-scheduler's loop.
 
-At fixed intervals, a round takes every pod that the queue would pop: those in activeQ, and those in backoffQ,
-which an idle scheduler pops too. The solver plans them together. The plan's pods are bound, its victims are
+A round takes every pod that the queue would pop: those in activeQ, and those in backoffQ, which an idle
+scheduler pops too. The solver plans them together. The plan's pods are bound, its victims are
 evicted, and the pods that need the victims' capacity are nominated. The other pods return to the queue, as
 after any failed attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise
 planned like any other.
 
-A user's scheduler may hold pods back for reasons that no queueing hint knows, such as an older job that does
-not fit. Its rounds therefore take all pending pods, and any change of the cluster causes one.
-
-The simulation calls `wake`, which puts the next `_round` on its agenda. The *world* holds the simulated
-cluster, queue and clock, and `Effects` changes it, for example by binding or rejecting a pod.
+`RoundTimer` decides when a round happens. The *world* holds the simulated cluster, queue and clock, and
+`Effects` changes it, for example by binding or rejecting a pod.
 """
 
 from __future__ import annotations
@@ -25,13 +22,14 @@ from ...framework.state.state import State
 from ...models.kubernetes.meta import Condition
 from ...models.lifecycle.owners import with_spec, with_status
 from ...models.memory import collect_young
-from ...simulation.agenda import LATE
+from ...simulation.agenda import NORMAL
 from ...simulation.groups import GroupScheduler
 from ...simulation.randomness import derived_seed
 from ...simulation.rejectors import group_rejectors, possible_rejectors
 from ...solver.api import solve_round
 from ...solver.options import SolveOptions
 from .awaited_victims import awaited_victims
+from .round_timer import RoundTimer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping
@@ -50,7 +48,7 @@ if TYPE_CHECKING:
 
 
 class OptimalScheduler:
-    """A simulated scheduler that solves optimal rounds at fixed intervals.
+    """A simulated scheduler that solves optimal rounds.
 
     Parameters
     ----------
@@ -60,7 +58,7 @@ class OptimalScheduler:
     options : SolveOptions, optional
         Its work limit and preference apply to each round, and its seed is combined with the scenario's.
     planner : callable, optional
-        Plans each round in place of the solver.
+        Plans each round in place of the solver, and may name the seconds until its next round.
     """
 
     def __init__(
@@ -69,7 +67,7 @@ class OptimalScheduler:
         *,
         warm: bool = True,
         options: SolveOptions | None = None,
-        planner: Callable[[World, Snapshot, SolveOptions], SolvedRound] | None = None,
+        planner: Callable[[World, Snapshot, SolveOptions], tuple[SolvedRound, float | None]] | None = None,
     ) -> None:
         self._warm = warm
         self._options = options or SolveOptions()
@@ -77,35 +75,34 @@ class OptimalScheduler:
         self._world = effects.world
         self._effects = effects
         self._groups = GroupScheduler(effects)
-        self._round_scheduled = False
-        # The times of the last round that had no pods, and of the last round; -1 before the first.
-        self._last_empty_round = -1
-        self._last_round_time = -1
-        self._rounds_at_this_time = 0
+        self._timer = RoundTimer(self._world, self._round, heeds_all_changes=planner is not None)
         self._previous_round: SolvedRound | None = None
-        self._planned_state: tuple[int, int] | None = None  # `_state_key` after the last round
+        if planner is None:
+            self._world.record.proven_rounds = 0
 
     def wake(self) -> None:
-        """Schedule a round at the next multiple of the interval, if the queue has pods to try."""
-        lengths = self._world.queue.lengths()
-        if self._round_scheduled or not (lengths["active"] or lengths["backoff"]):
-            return
-        self._round_scheduled = True
-        now = self._world.clock.now
-        interval = self._world.delays.optimal_interval
-        # A round at this instant has found the pods in backoff unavailable, so another would be empty too.
-        would_be_empty = now == self._last_empty_round and not lengths["active"]
-        at_round_limit = now == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS
-        if would_be_empty or at_round_limit:
-            now += 1  # Avoid repeating rounds at the same instant.
-        next_round = -(-now // interval) * interval  # rounded up to a multiple of the interval
-        self._world.agenda.at(next_round, self._round, LATE)
+        """Schedule a round if it may have a new outcome."""
+        self._timer.wake()
 
     def _round(self) -> None:
         """Pop all pods from the queue, solve them as one round, and apply the plan."""
-        self._round_scheduled = False
-        if self._planner is not None:
-            self._activate_pending()
+        woken = self._pop_all()
+        self._timer.activate_others()
+        items = [*woken, *self._pop_all()]
+        unbound = {item.key: item for item in items if not self._try_nominated_node(item)}
+        had_effect = len(unbound) < len(items)
+        if not unbound:
+            self._timer.end_round((), len(woken), had_effect=had_effect)
+            return
+        self._world.record.rounds += 1
+        solved = self._solve(list(unbound.values()))
+        turns = self._turns(solved, unbound, {item.key for item in woken})
+        had_effect |= self._apply(solved, unbound, turns)
+        unscheduled = (unbound[entry.pod] for entry in solved.plan.unschedulable if entry.pod in unbound)
+        self._timer.end_round(unscheduled, max(turns.values(), default=-1) + 1, had_effect=had_effect)
+
+    def _pop_all(self) -> list[QueuedPod]:
+        """Pop the pods to plan. The members of a group that waits for its victims go back at once."""
         items: list[QueuedPod] = []
         preempting: list[QueuedPod] = []
         while (popped := self._world.queue.pop()) is not None:
@@ -113,33 +110,22 @@ class OptimalScheduler:
                 preempting.append(popped.item)
             else:
                 items += self._groups.pop_members(popped.item)
-        now = self._world.clock.now
-        self._rounds_at_this_time = self._rounds_at_this_time + 1 if now == self._last_round_time else 1
-        self._last_round_time = now
-        if not items:
-            self._last_empty_round = now
         for item in preempting:
             reason = "preemption for its group is in progress"
             self._effects.reject(item, self._filter(item).plugins, reason, keeps_nomination=True, error=False)
-        unbound = [item for item in items if not self._try_nominated_node(item)]
-        if not unbound:
-            return
-        self._world.record.rounds += 1
-        solved = self._solve(unbound)
-        self._apply(solved, {item.key: item for item in unbound})
-        if self._planner is not None:
-            self._planned_state = self._state_key()
+        return items
 
-    def _state_key(self) -> tuple[int, int]:
-        _, state = self._world.index.current()
-        return self._world.index.revision, state.version
-
-    def _activate_pending(self) -> None:
-        """Add all waiting pods to this round, if it has any pod or the cluster has changed since the last."""
-        queue = self._world.queue
-        if queue.can_pop or self._state_key() != self._planned_state:
-            waiting = (item.pod for item in (*queue.backoff, *queue.unschedulable) if not item.gated)
-            queue.activate([pod for pod in waiting if not pod.status.nominated_node_name])
+    def _turns(
+        self, solved: SolvedRound, items: Mapping[str, QueuedPod], woken: Collection[str]
+    ) -> dict[str, int]:
+        """Number the cycles that kube-scheduler would spend on the woken and placed pods, in its order."""
+        cluster, bound = (
+            solved.cluster,
+            {each.pod for each in (*solved.plan.bindings, *solved.plan.nominations)},
+        )
+        keys = (key for i in cluster.pending if (key := cluster.pods[i].key) in woken or key in bound)
+        units: dict[UnitName | str, int] = {}
+        return {key: units.setdefault(self._groups.name(items[key].pod) or key, len(units)) for key in keys}
 
     def _try_nominated_node(self, item: QueuedPod) -> bool:
         """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
@@ -202,18 +188,23 @@ class OptimalScheduler:
         seed = derived_seed(world.scenario.seed, "search", self._options.seed)
         options = replace(self._options, time_limit=world.delays.time_limit_seconds, workers=1, seed=seed)
         if self._planner is not None:
-            solved = self._planner(world, snapshot, options)
+            solved, wake_after = self._planner(world, snapshot, options)
+            self._timer.set_alarm(wake_after)
         else:
             solved = solve_round(snapshot, options, after=self._previous_round)
             self._previous_round = solved if self._warm else None
+            world.record.proven_rounds = (world.record.proven_rounds or 0) + (solved.plan.status == "OPTIMAL")
         if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
             collect_young()
         if solved.plan.stats.interrupted:
             raise KeyboardInterrupt  # it ends the run, not this round alone
         return solved
 
-    def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod]) -> None:
-        """Apply a plan: evictions and nominations first, so that no other pod is given their capacity."""
+    def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod], turns: Mapping[str, int]) -> bool:
+        """Apply a plan, and return whether that has any effect.
+
+        Evictions and nominations come first, so that no other pod is given their capacity.
+        """
         world, plan, plan_victims = self._world, solved.plan, awaited_victims(solved)
         world.record.write(
             "Round",
@@ -232,10 +223,11 @@ class OptimalScheduler:
         self._nominate_waiting_pods(remaining, plan_victims, items)
         bindings = {key: node for key, node in remaining.items() if key not in plan_victims.awaited_by_pod}
         refused = self._reserve(bindings, items, groups)
-        self._bind_pods(solved, bindings.keys() - refused, items)
+        self._bind_pods(solved, {key: turns[key] for key in bindings if key not in refused}, items)
         self._reject_unscheduled(solved, items, groups)
         delayed_groups.update(groups[key] for key in refused if key in groups)
         self._write_group_conditions(plan, items, groups, delayed_groups)
+        return len(targets) > len(refused)
 
     def _nominate_waiting_pods(
         self, targets: Mapping[str, str], plan_victims: AwaitedVictims, items: Mapping[str, QueuedPod]
@@ -271,20 +263,25 @@ class OptimalScheduler:
             units.setdefault(groups.get(key, key), []).append((items[key], node))
         return {item.key for unit in units.values() if not self._effects.reserve(unit) for item, _ in unit}
 
-    def _bind_pods(self, solved: SolvedRound, keys: Collection[str], items: Mapping[str, QueuedPod]) -> None:
-        """Release the ResourceClaims that the plan deallocates, then apply its bindings of the given pods."""
+    def _bind_pods(
+        self, solved: SolvedRound, turns: Mapping[str, int], items: Mapping[str, QueuedPod]
+    ) -> None:
+        """Release the ResourceClaims that the plan deallocates, then bind some pods, each in its turn."""
         for step in solved.plan.steps:
             if step.deallocate is not None:
                 self._effects.claims.deallocate(step.deallocate)
         for binding in solved.plan.bindings:
-            if binding.pod not in keys:
+            if binding.pod not in turns:
                 continue
             item = items[binding.pod]
             pod_claims = {claim.key for claim in self._effects.claims.of(item.pod)}
             allocations = {
                 key: allocation for key, allocation in solved.outcome.allocations.items() if key in pod_claims
             }
-            self._bind(item, binding.node, allocations)
+            if delay := turns[binding.pod] * self._timer.cycle:
+                self._world.agenda.after(delay, self._bind, NORMAL, item, binding.node, allocations)
+            else:
+                self._bind(item, binding.node, allocations)
 
     def _reject_unscheduled(
         self, solved: SolvedRound, items: Mapping[str, QueuedPod], groups: Mapping[str, UnitName]
@@ -369,9 +366,6 @@ class OptimalScheduler:
 
 _GROUP_PLUGINS: Final = (names.GANG_SCHEDULING, names.TOPOLOGY_PLACEMENT_GENERATOR)
 """Plugins that reject a group as a whole; `group_rejectors` gives the events that it waits for instead."""
-
-_MAX_ROUNDS: Final = 10
-"""The maximum number of rounds at one instant, since a round may requeue pods for another one at once."""
 
 _ROUNDS_PER_COLLECTION: Final = 16
 """Rounds between garbage collections. Cluster indexes have reference cycles, so nothing else frees them."""

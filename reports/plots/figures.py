@@ -14,7 +14,7 @@ from ..html.cluster import BEFORE, resources_shown, states_of
 from ..html.reading import Rounds, Simulated
 from ..html.timeline import SERIES, Timeline
 from .images import add_legend, new_figure, save, with_extensions
-from .study_styles import scheduler_legend, scheduler_styles
+from .study_styles import include_zero, scheduler_legend, scheduler_styles
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -261,8 +261,9 @@ def tiers_over_time(runs: Mapping[str, Mapping[str, Any]]) -> Figure:
             axes.plot(run["tiers"][name]["seconds"], run["tiers"][name]["values"], **styles[scheduler])
         axes.set_ylabel(name)
         axes.set_xlim(left=0)
+        include_zero(axes)
         axes.yaxis.set_major_locator(_integer_ticks())
-    figure.axes[-1].set_xlabel("seconds")
+    figure.axes[-1].set_xlabel("simulated time (seconds)")
     scheduler_legend(figure, styles)
     return figure
 

@@ -28,14 +28,18 @@ def save(path: str, build_figure: Callable[[], Figure]) -> None:
     KubestowError
         If the extension is unsupported, matplotlib is missing or the file cannot be written.
     """
+    check_figure_name(path)
+    write_file(path, render_figure(build_figure(), Path(path).suffix.lower()))
+
+
+def check_figure_name(path: str) -> None:
+    """Raise KubestowError if the extension is unsupported, or matplotlib is missing."""
     if not path.lower().endswith(_FORMATS):
         raise KubestowError(f"{path}: the file name must end in {', '.join(_FORMATS[:-1])} or .pdf")
     try:
         import matplotlib  # noqa: F401 - report a missing package before computing anything
     except ImportError:
         raise KubestowError(f"--plot needs matplotlib: {INSTALL}") from None
-
-    write_file(path, render_figure(build_figure(), Path(path).suffix.lower()))
 
 
 def render_figure(figure: Figure, suffix: str) -> bytes:

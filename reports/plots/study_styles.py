@@ -60,6 +60,18 @@ def error_bars(points: Sequence[tuple[float, float | None, float | None]]) -> li
     ]
 
 
+def include_zero(axes: Axes) -> None:
+    """Extend the vertical axis to 0, so that it does not magnify a small difference."""
+    axes.update_datalim([(axes.dataLim.x0, 0)], updatex=False)
+    axes.autoscale_view(scalex=False)
+
+
+def time_unit(seconds: float) -> tuple[str, int]:
+    """Return the name and the seconds of the unit that suits a time."""
+    units = (("days", 86400), ("hours", 3600), ("minutes", 60))
+    return next((unit for unit in units if seconds >= 3 * unit[1]), ("seconds", 1))
+
+
 def place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:
     """Label the horizontal axis, and return each value's position. A wide range is logarithmic."""
     try:

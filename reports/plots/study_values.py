@@ -6,13 +6,21 @@ An *arm* is a scheduler under a variant.
 from __future__ import annotations
 
 import math
+from textwrap import fill
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...studies.measures import is_share
+from ...studies.measures import description_of, is_share
 from ..studies.value_tables import custom_tiers, featured_values
 from .images import new_figure
-from .study_styles import MAX_PANELS, error_bars, place_ticks, scheduler_legend, scheduler_styles
+from .study_styles import (
+    MAX_PANELS,
+    error_bars,
+    include_zero,
+    place_ticks,
+    scheduler_legend,
+    scheduler_styles,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -63,23 +71,27 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
     columns = 2 if len(panels) == 4 else min(3, len(panels))
     rows = math.ceil(len(panels) / columns)
     figure = new_figure(width=max(4.8, 3.2 * columns), height=0.7 + 2.5 * rows)
-    names = _arm_names(report)
+    names, is_simulated = _arm_names(report), any(item.tier == "nodeHours" for item in report.values)
     styles = scheduler_styles(names.values())
     for number, ((tier, title, axis), items) in enumerate(panels.items(), start=1):
         axes = figure.add_subplot(rows, columns, number)
         _plot_means(axes, items, axis, names, styles)
         axes.set_title(" ".join(title.split()), fontsize=9)
         axes.set_xlabel(axis)
-        unit = " in %" if is_share(tier) else ""
         better = "higher" if items[0].sense == "max" else "lower"
-        axes.set_ylabel(f"{tier}{unit}\n({better} is better)", fontsize=9)
+        axes.set_ylabel(f"{_axis_title(tier, is_simulated)}\n{better} is better", fontsize=9)
+        include_zero(axes)
         axes.grid(axis="y", color="#e4e4e4")
         axes.ticklabel_format(axis="y", useOffset=False)
-        if unit:
+        if is_share(tier):
             axes.yaxis.set_major_formatter(lambda share, _: f"{100 * share:g}")
     has_bound = any(item.bound is not None for items in panels.values() for item in items)
     scheduler_legend(figure, {**styles, **({"bound": _BOUND} if has_bound else {})})
     return figure
+
+
+def _axis_title(tier: str, is_simulated: bool) -> str:
+    return fill(description_of(tier) if is_simulated else tier, width=34, break_long_words=False)
 
 
 def _arm_names(report: StudyReport) -> dict[tuple[str, str], str]:

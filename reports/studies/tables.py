@@ -18,9 +18,9 @@ A matchup or summary whose `family` is None covers all families.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
-from ..terminal.text import count
+from ..terminal.text import count, truncate
 from .progress import duration
 from .table import Table, format_p_value, interval_heading
 from .value_tables import value_tables
@@ -29,6 +29,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...models.results.study_report import Contest, GreedyShare, Matchup, Profile, StudyReport
+
+_MAX_MEASURES: Final = 3
 
 
 def conclusion(report: StudyReport) -> str:
@@ -54,22 +56,30 @@ def scored_schedulers(report: StudyReport) -> list[str]:
 def _headline(report: StudyReport) -> str:
     """Describe how the first scheduler compares with greedy or the best plan, or the first two variants."""
     if not report.matchups:
-        return _score(report.contests[0], "")
+        return _score(report, report.contests[0], "")
     matchup = next((item for item in report.matchups if item.second == "greedy"), report.matchups[0])
-    if matchup.second == "optimal" and report.shares:
+    if matchup.second == "optimal" and report.shares and not report.tiers:
         return _optimality_headline(report, matchup.first)
     several_variants = len({item.variant for item in report.matchups}) > 1
-    return _score(matchup, f" in variant {matchup.variant}" if several_variants else "")
+    return _score(report, matchup, f" in variant {matchup.variant}" if several_variants else "")
 
 
-def _score(item: Matchup | Contest, scope: str) -> str:
+def _score(report: StudyReport, item: Matchup | Contest, scope: str) -> str:
     significance = ""
     if p_value := format_p_value(item.p):
         significance = f" (p {p_value})" if p_value.startswith("<") else f" (p = {p_value})"
     return (
         f"{item.first} against {item.second}{scope} wins {item.wins}, ties {item.ties} "
-        f"and loses {item.losses}{significance}"
+        f"and loses {item.losses}{significance}{_measures(report, item)}"
     )
+
+
+def _measures(report: StudyReport, item: Matchup | Contest) -> str:
+    """Name what has decided a comparison, unless that is simply the objective of a round."""
+    if not (report.tiers or any(each.tier == "nodeHours" for each in report.values)):
+        return ""
+    shown, n_hidden = truncate(item.decided_by or report.tiers, _MAX_MEASURES)
+    return f" by {', '.join(shown)}{f' and {n_hidden} more' if n_hidden else ''}" if shown else ""
 
 
 def _optimality_headline(report: StudyReport, scheduler: str) -> str:

@@ -20,7 +20,7 @@ from math import comb
 from typing import TYPE_CHECKING
 
 from ...models.results.study_report import Contest
-from ..results import outcome
+from ..results import deciding_tiers, decision
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -31,10 +31,13 @@ _VariantRuns = dict[str, dict[int | None, "Result"]]
 """The runs of one variant, by instance and seed."""
 
 
-def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None) -> tuple[Contest, ...]:
+def contests(
+    results: Sequence[Result], weights: Mapping[str, str] | None = None, tiers: Sequence[str] = ()
+) -> tuple[Contest, ...]:
     """Return the contest of every two variants, for each scheduler.
 
-    `weights` has each variant's `weightBy`. Variants that weight pods differently are not compared.
+    `weights` has each variant's `weightBy`. Variants that weight pods differently are not compared. Any
+    `tiers` replace the ranking.
     """
     runs: dict[str, dict[str, _VariantRuns]] = {}
     for result in results:
@@ -42,7 +45,7 @@ def contests(results: Sequence[Result], weights: Mapping[str, str] | None = None
         variant_runs = runs.setdefault(row.scheduler, {}).setdefault(row.variant, {})
         variant_runs.setdefault(row.instance, {})[row.seed] = result
     unadjusted = [
-        _contest(scheduler, first, second, variants)
+        _contest(scheduler, first, second, variants, tiers)
         for scheduler, variants in runs.items()
         for first, second in combinations(variants, 2)
         if weights is None or weights.get(first) == weights.get(second)
@@ -73,14 +76,18 @@ def holm(p_values: Sequence[float]) -> list[float]:
     return adjusted
 
 
-def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _VariantRuns]) -> Contest:
+def _contest(
+    scheduler: str, first: str, second: str, variants: Mapping[str, _VariantRuns], tiers: Sequence[str]
+) -> Contest:
     balances = []  # for each instance, the seeds that `first` wins minus those that it loses
     incomparable = 0
+    deciding: list[str] = []
     for instance in variants[first].keys() & variants[second].keys():
         first_runs, second_runs = variants[first][instance], variants[second][instance]
-        outcomes = [
-            outcome(first_runs[seed], second_runs[seed]) for seed in first_runs.keys() & second_runs.keys()
-        ]
+        seeds = first_runs.keys() & second_runs.keys()
+        decisions = [decision(first_runs[seed], second_runs[seed], tiers) for seed in seeds]
+        outcomes = [outcome for outcome, _ in decisions]
+        deciding += (name for _, name in decisions)
         if None in outcomes:
             incomparable += 1
         elif outcomes:
@@ -97,4 +104,5 @@ def _contest(scheduler: str, first: str, second: str, variants: Mapping[str, _Va
         losses=losses,
         incomparable=incomparable,
         p=sign_test(wins, losses),
+        decided_by=deciding_tiers(deciding),
     )

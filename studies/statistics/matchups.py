@@ -12,7 +12,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from ...models.results.study_report import Matchup
-from ..results import best_runs, outcome
+from ..results import best_runs, deciding_tiers, decision
 from .contests import holm, sign_test
 
 if TYPE_CHECKING:
@@ -20,17 +20,18 @@ if TYPE_CHECKING:
 
     from ..results import Result
 
-_Outcomes = dict[tuple[str, str | None, str, str], Counter[int | None]]
-"""Counts of outcomes by (variant, family, first scheduler, second scheduler); a family of None means all.
+_Outcomes = dict[tuple[str, str | None, str, str], list[tuple[int | None, str]]]
+"""The outcomes, each with its deciding tier, by (variant, family, first scheduler, second scheduler).
 
-An outcome is 1 if the first scheduler wins, 0 for a tie, -1 if it loses, and None if the tiers differ.
+A family of None means all. An outcome is 1 if the first scheduler wins, 0 for a tie, -1 if it loses, and None
+if the tiers differ.
 """
 
 
-def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
+def matchups(results: Sequence[Result], tiers: Sequence[str] = ()) -> tuple[Matchup, ...]:
     """Return the matchups of each variant overall, then by family if the study has several.
 
-    Users' schedulers come first, so that they are the subject of their rows.
+    Users' schedulers come first, so that they are the subject of their rows. Any `tiers` replace the ranking.
     """
     sort_rank = {"greedy": 1, "optimal": 2}
     names = sorted(
@@ -42,15 +43,16 @@ def matchups(results: Sequence[Result]) -> tuple[Matchup, ...]:
     for first, second in combinations(names, 2):
         for (variant, _), runs in cases.items():
             if first in runs and second in runs:
-                result = outcome(runs[first], runs[second])
-                overall.setdefault((variant, None, first, second), Counter())[result] += 1
-                by_family.setdefault((variant, runs[first].family, first, second), Counter())[result] += 1
+                result = decision(runs[first], runs[second], tiers)
+                overall.setdefault((variant, None, first, second), []).append(result)
+                by_family.setdefault((variant, runs[first].family, first, second), []).append(result)
     several_families = len({result.family for result in results}) > 1
     return (*_with_p_values(overall), *(_with_p_values(by_family) if several_families else ()))
 
 
 def _with_p_values(outcomes: _Outcomes) -> list[Matchup]:
-    p_values = [sign_test(counts[1], counts[-1]) for counts in outcomes.values()]
+    tallies = {key: Counter(outcome for outcome, _ in each) for key, each in outcomes.items()}
+    p_values = [sign_test(counts[1], counts[-1]) for counts in tallies.values()]
     adjusted = holm([1.0 if p is None else p for p in p_values])
     return [
         Matchup(
@@ -64,9 +66,10 @@ def _with_p_values(outcomes: _Outcomes) -> list[Matchup]:
             losses=counts[-1],
             incomparable=counts[None],
             p=p,
+            decided_by=deciding_tiers(name for _, name in outcomes[variant, family, first, second]),
             adjusted_p=None if p is None else adjusted_p,
         )
         for ((variant, family, first, second), counts), p, adjusted_p in zip(
-            outcomes.items(), p_values, adjusted, strict=True
+            tallies.items(), p_values, adjusted, strict=True
         )
     ]

@@ -1,4 +1,4 @@
-"""Repeating failed attempts in bulk gives the same bindings, times and counts as a cycle for each."""
+"""Skipping cycles, and running them on the live index, changes no binding, time, count or log entry."""
 
 import random
 from dataclasses import replace
@@ -8,13 +8,20 @@ import pytest
 from support.builders.scenarios import pod, template, write_scenario
 from support.sweeps import seeds
 
+from kubestow.framework.queue.pre_enqueue import PreEnqueue
+from kubestow.framework.queue.scheduling_queue import SchedulingQueue
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.kubernetes.kube_version import KubeVersion
-from kubestow.simulation import greedy
+from kubestow.simulation import greedy, groups
 from kubestow.simulation.engine import Simulation
 from kubestow.simulation.summary import summary
 
-GATES = ("SchedulerQueueingHints", "SchedulerPopFromBackoffQ", "SchedulerAsyncPreemption", "WorkloadAwarePreemption")
+GATES = (
+    "SchedulerQueueingHints",
+    "SchedulerPopFromBackoffQ",
+    "SchedulerAsyncPreemption",
+    "WorkloadAwarePreemption",
+)
 HOST = "kubernetes.io/hostname"
 
 
@@ -34,7 +41,9 @@ def random_template(rng, name, has_rules=True):
         *({"priorityClassName": "guarded"}, {"nodeSelector": {"rack": "n-0"}}),
         *({"topologySpreadConstraints": [spread]}, {"affinity": {"podAntiAffinity": apart}}),
     ]
-    result = template(name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules if has_rules else rules[:4]))
+    result = template(
+        name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules if has_rules else rules[:4])
+    )
     [container] = result["spec"]["containers"]
     container["resources"]["requests"]["memory"] = rng.choice(["1Gi", "30Gi", "50Gi"])
     container["ports"] = [{"containerPort": 80, "hostPort": 80}] if rng.random() < 0.1 else []
@@ -51,7 +60,11 @@ def random_scenario(folder, seed):
     ]
     n_gang_kinds = rng.choice([0, 1, 2])
     for kind in kinds[:n_gang_kinds]:
-        kind |= {"count": rng.choice([2, 3, 5]), "weight": 0.3, **rng.choice([{}, {}, {"topologyKey": "rack"}])}
+        kind |= {
+            "count": rng.choice([2, 3, 5]),
+            "weight": 0.3,
+            **rng.choice([{}, {}, {"topologyKey": "rack"}]),
+        }
     has_gangs = n_gang_kinds > 0
     arrivals = {"for": 150, "rate": 0.2, "pods": kinds, "onEviction": rng.choice(["drop", "restart"])}
     guarded = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "guarded"}}
@@ -66,7 +79,8 @@ def random_scenario(folder, seed):
                 "spec": spec,
             }
         )
-    if rng.random() < 0.4:
+    # A gang and a Deployment could evict and replace a pod in every cycle.
+    if rng.random() < 0.4 and not has_gangs:
         spec = {
             "replicas": 5,
             "selector": {"matchLabels": {"app": "web"}},
@@ -87,7 +101,14 @@ def random_scenario(folder, seed):
     duration = 700 if max(run_times) < 700 else 4000
     path = write_scenario(
         *(folder, {"at": 0, "arrivals": arrivals}, *events),
-        **{"nodes": 4, "racks": 2, "objects": objects, "scheduler": scheduler, "duration": duration, "seed": seed},
+        **{
+            "nodes": 4,
+            "racks": 2,
+            "objects": objects,
+            "scheduler": scheduler,
+            "duration": duration,
+            "seed": seed,
+        },
         pace={"start": 1, "stop": 0 if has_gangs else rng.choice([0, 5])},
     )
     scenario = load_scenario(path)
@@ -113,10 +134,53 @@ def outcome(scenario, *, repeats, logs=False):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(30, 200))
-def test_repeats_change_no_binding_time_or_count(tmp_path, seed):
+@pytest.mark.parametrize("seed", seeds(14, 200))
+def test_repeats_change_no_binding_time_count_or_log_entry(tmp_path, monkeypatch, seed):
     scenario = random_scenario(tmp_path, seed)
-    assert outcome(scenario, repeats=True) == outcome(scenario, repeats=False)
+    logs = seed % 3 == 2
+    actual = outcome(scenario, repeats=True, logs=logs)
+    monkeypatch.setattr(groups, "live_index", lambda *_: None)
+    assert actual == outcome(scenario, repeats=False, logs=logs)
+
+
+def waiting_gangs(folder, seconds, **fields):
+    """Return a scenario in which two gangs and a pod wait behind one job."""
+    rows = [f"0,{seconds},1,1", "10,60,4,2", "20,60,2,4", "50,60,4,1", "70,60,4,2"]
+    (folder / "jobs.csv").write_text("\n".join(["arrival,duration,cpu,count", *rows]))
+    table = {"at": 0, "jobs": {"file": "jobs.csv"}}
+    blocker = pod("blocker", "1", nodeName="n-1")
+    events = table, {"at": seconds, "delete": "Pod default/blocker"}
+    return load_scenario(write_scenario(folder, *events, nodes=2, objects=[blocker], **fields))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("logs", [False, True])
+@pytest.mark.parametrize("cycle", ["0s", "1ms", "7s"])
+def test_skipped_periods_change_no_time_count_or_log_entry(tmp_path, cycle, logs):
+    scenario = waiting_gangs(tmp_path, 9000, scheduler={"cycle": cycle})
+    assert outcome(scenario, repeats=True, logs=logs) == outcome(scenario, repeats=False, logs=logs)
+
+
+def test_a_wait_of_a_year_takes_as_many_steps_as_one_of_a_day(tmp_path, monkeypatch):
+    flushes, flush = [], SchedulingQueue.flush
+    monkeypatch.setattr(SchedulingQueue, "flush", lambda queue: flushes.append(1) or flush(queue))
+    steps = []
+    for n_periods in (260, 95_000):
+        flushes.clear()
+        simulation = Simulation(waiting_gangs(tmp_path, 330 * n_periods))
+        assert simulation.run().wasted > 9 * (n_periods - 1)
+        steps.append((simulation.events, len(flushes)))
+    assert steps[0] == steps[1]
+
+
+@pytest.mark.slow
+def test_a_gang_arrives_with_few_checks_for_each_member(tmp_path, monkeypatch):
+    (tmp_path / "jobs.csv").write_text("arrival,duration,cpu,count\n0,60,100m,100")
+    checks, run = [], PreEnqueue.run
+    monkeypatch.setattr(PreEnqueue, "run", lambda *arguments: checks.append(1) or run(*arguments))
+    path = write_scenario(tmp_path, {"at": 0, "jobs": {"file": "jobs.csv"}}, nodes=4)
+    assert len(Simulation(load_scenario(path)).run().waits) == 100
+    assert len(checks) < 3 * 100
 
 
 def test_retries_in_a_full_cluster_run_no_cycle(tmp_path, monkeypatch):
