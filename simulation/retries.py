@@ -9,80 +9,29 @@ The queue repeats their attempts (`framework.queue.repeats`), with the same bind
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 from weakref import WeakValueDictionary
 
 from ..framework.definitions import names
 from ..framework.hints.registry import CUSTOM_HINTS
-from ..framework.queue.queued_pod import Verdict
 from ..framework.queue.repeats import Repeater
 from ..framework.rules.budgets import budgets
 from ..framework.workload.interfaces import CUSTOM_PLACEMENT_PLUGINS
 from ..framework.workload.v1_36.outcome import GroupCycleResult
 from .effects import UNSCHEDULABLE, is_guarded
-from .shortages import Demand, Shortages, lowest_running_priority
+from .rejections import Failure, GangShortage, Rejection, lacks_resources
+from .shortages import Shortages, lowest_running_priority
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping, Sequence
+    from collections.abc import Hashable, Sequence
 
     from ..framework.cycle.cycle import Cycle
     from ..framework.definitions.arrays import Ints
-    from ..framework.queue.queued_pod import QueuedPod
+    from ..framework.queue.queued_pod import QueuedPod, Verdict
     from ..models.kubernetes.pod import Pod
     from .effects import Effects
     from .groups import GroupDecision
     from .live_cluster import LiveCluster, LiveState
-
-
-class _Failure(NamedTuple):
-    """The plugins that rejected a pod, and its message."""
-
-    plugins: frozenset[str]
-    message: str
-
-
-class _Gang(NamedTuple):
-    """What a gang's failure depends on, besides its demand. `domains` has the nodes of each placement."""
-
-    quorum: int
-    domains: Sequence[Ints]
-    priority: int
-    has_victims: bool
-
-
-@dataclass(eq=False)
-class Rejection(Verdict):
-    """The outcome of a failed attempt.
-
-    Attributes
-    ----------
-    rejectors : tuple
-        For each pod, the plugins whose events retry it.
-    tries_preemption, n_guarded : int
-        What it adds to the attempts to preempt, and to those that a guard stopped.
-    failures : tuple of _Failure
-        Those of the last real cycle, for the log.
-    rejections, placements : mapping
-        What it adds to these metrics.
-    state : int
-        The number of the state for which `is_confirmed` is known.
-    demand, gang, revision
-        What confirms it without a cycle, and in which revision of the index.
-    """
-
-    rejectors: tuple[frozenset[str], ...]
-    is_group: bool
-    tries_preemption: int
-    n_guarded: int
-    failures: tuple[_Failure, ...]
-    rejections: Mapping[str, int]
-    placements: Mapping[str, int]
-    state: int = -1
-    is_confirmed: bool = False
-    demand: Demand | None = None
-    gang: _Gang | None = None
-    revision: int = -1
 
 
 class Attempt(NamedTuple):
@@ -117,7 +66,7 @@ class Retries:
             return None
         cluster, state, shortages = self._refresh()
         tries_preemption = cycle.preemption is not None and not cycle.preemption.ineligible
-        failures = (_Failure(plugins, message),)
+        failures = (Failure(plugins, message),)
         rejection = Rejection(
             (plugins,), False, tries_preemption, is_guarded(message), failures, dict.fromkeys(plugins, 1), {}
         )
@@ -141,7 +90,7 @@ class Retries:
             is_group=True,
             tries_preemption=0,
             n_guarded=sum(is_guarded(member.message) for member in members),
-            failures=tuple(_Failure(member.plugins, member.message) for member in members),
+            failures=tuple(Failure(member.plugins, member.message) for member in members),
             rejections=Counter(plugin for member in members for plugin in member.plugins),
             placements=decision.placement_counts,
         )
@@ -174,7 +123,7 @@ class Retries:
             ):
                 domains = [each.placement.indices for each in cycle.tried] if group.topology_keys else []
                 rejection.demand = demand
-                rejection.gang = _Gang(group.quorum, domains, items[0].priority, has_victims)
+                rejection.gang = GangShortage(group.quorum, domains, items[0].priority, has_victims)
         assert decision.condition is not None
         return self._confirmed(rejection, items, (identity, decision.condition.message))
 
@@ -254,7 +203,10 @@ class Retries:
         if not self._is_current:
             self._refresh()
         if verdict.state != self._state_number:
-            verdict.state, verdict.is_confirmed = self._state_number, self._lacks_resources(verdict)
+            assert self._live is not None
+            is_in_index = verdict.revision == self._world.index.revision
+            verdict.state = self._state_number
+            verdict.is_confirmed = is_in_index and lacks_resources(verdict, *self._live[1:])
         return verdict.is_confirmed
 
     def count(self, verdict: Verdict, n_attempts: int) -> None:
@@ -307,27 +259,3 @@ class Retries:
             self._state_number += 1
         self._is_current = True
         return self._live
-
-    def _lacks_resources(self, rejection: Rejection) -> bool:
-        """Whether counting confirms a rejection. If so, update how many members of a gang are rejected."""
-        demand, gang = rejection.demand, rejection.gang
-        if demand is None or self._live is None or rejection.revision != self._world.index.revision:
-            return False
-        cluster, state, shortages = self._live
-        if gang is None:
-            return not shortages.n_fitting(state, demand, evicting=True)
-        if gang.domains:
-            n_fitting = shortages.n_fitting_by_domain(state, demand, gang.domains)
-            n_at_most = max(n_fitting)
-        else:
-            n_fitting = [shortages.n_fitting(state, demand, evicting=False)]
-            n_at_most = shortages.n_fitting(state, demand, evicting=True)
-        if n_at_most >= gang.quorum or state.nominated or not shortages.has_full_node(state, demand):
-            return False
-        if gang.priority > cluster.lowest_priority and gang.has_victims != (
-            lowest_running_priority(cluster, state) < gang.priority
-        ):
-            return False  # the group's condition has another message
-        # The members that fit are rejected only with their group. The first placement is the one reported.
-        rejection.rejections = dict.fromkeys(rejection.rejections, len(rejection.rejectors) - n_fitting[0])
-        return True
