@@ -42,6 +42,8 @@ class Record:
     evictions, violations, fallbacks : int
         The numbers of pods evicted (by preemption or drains), evicted in violation of a budget, and bound
         with a constraint that fell back.
+    rounds, proven_rounds : int
+        The rounds that were planned, and those of them that the solver proved optimal; None without it.
     victims : list of Pod
         The preempted pods, as they were before.
     notes : list of str
@@ -61,6 +63,7 @@ class Record:
         self.violations = 0
         self.fallbacks = 0
         self.rounds = 0
+        self.proven_rounds: int | None = None
         self.notes: list[str] = []
         self._warm_up_totals: dict[str, float] = {}
         self._pending_since: dict[str, int] = {}
@@ -71,7 +74,12 @@ class Record:
     def write(self, event: str, **fields: Any) -> None:
         """Write an entry of the log."""
         if self.sink is not None:
-            self.sink({"t": round(self._clock.now / SECOND, 9), "event": event, **fields})
+            self.write_at(self._clock.now, event, **fields)
+
+    def write_at(self, time: int, event: str, **fields: Any) -> None:
+        """Write an entry with a later time than the clock's."""
+        if self.sink is not None:
+            self.sink({"t": round(time / SECOND, 9), "event": event, **fields})
 
     def note(self, text: str) -> None:
         """Add a note about the run, unless it is already present."""

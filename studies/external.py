@@ -213,7 +213,7 @@ class ExternalScheduler:
         output, seconds = self._output_of(snapshot_json(snapshot))
         return parse_placements(snapshot, source, [(source, output)]), seconds
 
-    def call(self, job: Callable[[SchedulerFunction | None], T]) -> T:
+    def call(self, job: Callable[[SchedulerFunction | None], T], *, is_timed: bool = True) -> T:
         """Run a job in another process, with the Python function, or with None if the scheduler is greedy.
 
         The process has the active extensions, but those that only steer greedy are left to a function.
@@ -223,7 +223,7 @@ class ExternalScheduler:
             self.function, self.extensions, inherited, self._working_folder, (*SOURCES,), self.sources
         )
         with self._attributed(), borrowed(code, partial(FunctionHost, code)) as host:
-            return host.call(job, self.timeout)
+            return host.call(job, self.timeout, is_timed=is_timed)
 
     @property
     def uses_services(self) -> bool:

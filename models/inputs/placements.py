@@ -25,6 +25,8 @@ class Placements:
         The scheduler's own message on each pod that it left pending.
     log : bytes
         The scheduler's output.
+    wake_after : float or None
+        In a simulation, the seconds after which the scheduler asks to be called even if nothing changes.
     """
 
     source: str
@@ -35,3 +37,10 @@ class Placements:
     notes: tuple[str, ...] = ()
     reasons: Mapping[str, str] = field(default_factory=dict, compare=False)
     log: bytes = field(default=b"", compare=False, repr=False)
+    wake_after: float | None = None
+
+
+class Decisions(dict[str, str | None]):
+    """What `RoundView.placements` returns: the node of each pod, and `wake_after` as in `Placements`."""
+
+    wake_after: float | None = None

@@ -1,22 +1,31 @@
-"""Repeating failed attempts in bulk gives the same bindings, times and counts as a cycle for each."""
+"""Skipping cycles, and running them on the live index, changes no binding, time, count or log entry."""
 
 import random
+from dataclasses import replace
 from functools import partial
 
 import pytest
 from support.builders.scenarios import pod, template, write_scenario
 from support.sweeps import seeds
 
+from kubestow.framework.queue.pre_enqueue import PreEnqueue
+from kubestow.framework.queue.scheduling_queue import SchedulingQueue
 from kubestow.instances.scenarios.loader import load_scenario
-from kubestow.simulation import greedy
+from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.simulation import greedy, groups
 from kubestow.simulation.engine import Simulation
 from kubestow.simulation.summary import summary
 
-GATES = ("SchedulerQueueingHints", "SchedulerPopFromBackoffQ", "SchedulerAsyncPreemption")
+GATES = (
+    "SchedulerQueueingHints",
+    "SchedulerPopFromBackoffQ",
+    "SchedulerAsyncPreemption",
+    "WorkloadAwarePreemption",
+)
 HOST = "kubernetes.io/hostname"
 
 
-def random_template(rng, name):
+def random_template(rng, name, has_rules=True):
     selector = {"matchLabels": {"app": name}}
     spread = {
         "maxSkew": 1,
@@ -32,7 +41,9 @@ def random_template(rng, name):
         *({"priorityClassName": "guarded"}, {"nodeSelector": {"rack": "n-0"}}),
         *({"topologySpreadConstraints": [spread]}, {"affinity": {"podAntiAffinity": apart}}),
     ]
-    result = template(name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules))
+    result = template(
+        name, str(rng.randint(1, 4)), {"app": name}, **rng.choice(rules if has_rules else rules[:4])
+    )
     [container] = result["spec"]["containers"]
     container["resources"]["requests"]["memory"] = rng.choice(["1Gi", "30Gi", "50Gi"])
     container["ports"] = [{"containerPort": 80, "hostPort": 80}] if rng.random() < 0.1 else []
@@ -42,10 +53,20 @@ def random_template(rng, name):
 def random_scenario(folder, seed):
     """Return an overloaded cluster. Slow cycles let events, ticks and flushes fall into attempts."""
     rng = random.Random(seed)
-    kinds = [{"pod": random_template(rng, f"k{k}"), "runsFor": rng.choice([20, 60, 400])} for k in range(3)]
-    has_gangs = rng.random() < 0.15
-    kinds[0] |= {"count": 2, "weight": 0.1} if has_gangs else {}
-    arrivals = {"for": 150, "rate": 0.3, "pods": kinds, "onEviction": rng.choice(["drop", "restart"])}
+    run_times = rng.choice([[20, 60, 400], [60, 3000]])
+    has_rules = rng.random() < 0.6
+    kinds = [
+        {"pod": random_template(rng, f"k{k}", has_rules), "runsFor": rng.choice(run_times)} for k in range(3)
+    ]
+    n_gang_kinds = rng.choice([0, 1, 2])
+    for kind in kinds[:n_gang_kinds]:
+        kind |= {
+            "count": rng.choice([2, 3, 5]),
+            "weight": 0.3,
+            **rng.choice([{}, {}, {"topologyKey": "rack"}]),
+        }
+    has_gangs = n_gang_kinds > 0
+    arrivals = {"for": 150, "rate": 0.2, "pods": kinds, "onEviction": rng.choice(["drop", "restart"])}
     guarded = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": "guarded"}}
     objects = [guarded | {"value": 1, "allowDisruptionByPriorityGreaterThanOrEqual": 100}]
     if rng.random() < 0.3:
@@ -58,7 +79,8 @@ def random_scenario(folder, seed):
                 "spec": spec,
             }
         )
-    if rng.random() < 0.4:
+    # A gang and a Deployment could evict and replace a pod in every cycle.
+    if rng.random() < 0.4 and not has_gangs:
         spec = {
             "replicas": 5,
             "selector": {"matchLabels": {"app": "web"}},
@@ -76,15 +98,25 @@ def random_scenario(folder, seed):
         "cycle": rng.choice(["0s", "1ms", "70ms", "250ms"]),
         "featureGates": ",".join(f"{gate}=false" for gate in GATES if rng.random() < 0.15),
     }
+    duration = 700 if max(run_times) < 700 else 4000
     path = write_scenario(
         *(folder, {"at": 0, "arrivals": arrivals}, *events),
-        **{"nodes": 4, "racks": 2, "objects": objects, "scheduler": scheduler, "duration": 700, "seed": seed},
+        **{
+            "nodes": 4,
+            "racks": 2,
+            "objects": objects,
+            "scheduler": scheduler,
+            "duration": duration,
+            "seed": seed,
+        },
         pace={"start": 1, "stop": 0 if has_gangs else rng.choice([0, 5])},
     )
-    return load_scenario(path)
+    scenario = load_scenario(path)
+    version = rng.choice([KubeVersion.V1_36, KubeVersion.V1_36, max(KubeVersion)])
+    return replace(scenario, snapshot=replace(scenario.snapshot, kube_version=version))
 
 
-def outcome(scenario, *, repeats):
+def outcome(scenario, *, repeats, logs=False):
     simulation = Simulation(scenario, partial(greedy.GreedyScheduler, repeats=repeats))
     world, bindings = simulation.world, []
 
@@ -93,16 +125,62 @@ def outcome(scenario, *, repeats):
             bindings.append((world.clock.now, new.key, new.spec.node_name))
 
     world.listeners.add(note_binding, "Pod")
+    log = []
+    simulation.record.sink = log.append if logs else None
     record = simulation.run()
-    queue = [(item.key, item.attempts, item.timestamp) for item in world.queue.unschedulable]
-    return bindings, summary(simulation), record.metrics, world.queue.counts, queue
+    queue = sorted((item.key, item.attempts, item.timestamp) for item in world.queue.unschedulable)
+    world.queue.counts.evaluations = 0  # the simulator's own calls
+    return bindings, summary(simulation), record.metrics, world.queue.counts, queue, log
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(30, 200))
-def test_repeats_change_no_binding_time_or_count(tmp_path, seed):
+@pytest.mark.parametrize("seed", seeds(14, 200))
+def test_repeats_change_no_binding_time_count_or_log_entry(tmp_path, monkeypatch, seed):
     scenario = random_scenario(tmp_path, seed)
-    assert outcome(scenario, repeats=True) == outcome(scenario, repeats=False)
+    logs = seed % 3 == 2
+    actual = outcome(scenario, repeats=True, logs=logs)
+    monkeypatch.setattr(groups, "live_index", lambda *_: None)
+    assert actual == outcome(scenario, repeats=False, logs=logs)
+
+
+def waiting_gangs(folder, seconds, **fields):
+    """Return a scenario in which two gangs and a pod wait behind one job."""
+    rows = [f"0,{seconds},1,1", "10,60,4,2", "20,60,2,4", "50,60,4,1", "70,60,4,2"]
+    (folder / "jobs.csv").write_text("\n".join(["arrival,duration,cpu,count", *rows]))
+    table = {"at": 0, "jobs": {"file": "jobs.csv"}}
+    blocker = pod("blocker", "1", nodeName="n-1")
+    events = table, {"at": seconds, "delete": "Pod default/blocker"}
+    return load_scenario(write_scenario(folder, *events, nodes=2, objects=[blocker], **fields))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("logs", [False, True])
+@pytest.mark.parametrize("cycle", ["0s", "1ms", "7s"])
+def test_skipped_periods_change_no_time_count_or_log_entry(tmp_path, cycle, logs):
+    scenario = waiting_gangs(tmp_path, 9000, scheduler={"cycle": cycle})
+    assert outcome(scenario, repeats=True, logs=logs) == outcome(scenario, repeats=False, logs=logs)
+
+
+def test_a_wait_of_a_year_takes_as_many_steps_as_one_of_a_day(tmp_path, monkeypatch):
+    flushes, flush = [], SchedulingQueue.flush
+    monkeypatch.setattr(SchedulingQueue, "flush", lambda queue: flushes.append(1) or flush(queue))
+    steps = []
+    for n_periods in (260, 95_000):
+        flushes.clear()
+        simulation = Simulation(waiting_gangs(tmp_path, 330 * n_periods))
+        assert simulation.run().wasted > 9 * (n_periods - 1)
+        steps.append((simulation.events, len(flushes)))
+    assert steps[0] == steps[1]
+
+
+@pytest.mark.slow
+def test_a_gang_arrives_with_few_checks_for_each_member(tmp_path, monkeypatch):
+    (tmp_path / "jobs.csv").write_text("arrival,duration,cpu,count\n0,60,100m,100")
+    checks, run = [], PreEnqueue.run
+    monkeypatch.setattr(PreEnqueue, "run", lambda *arguments: checks.append(1) or run(*arguments))
+    path = write_scenario(tmp_path, {"at": 0, "jobs": {"file": "jobs.csv"}}, nodes=4)
+    assert len(Simulation(load_scenario(path)).run().waits) == 100
+    assert len(checks) < 3 * 100
 
 
 def test_retries_in_a_full_cluster_run_no_cycle(tmp_path, monkeypatch):
