@@ -17,6 +17,7 @@ from ..instances.suites.create import new_suite
 from ..instances.suites.file import load_suite, read_suite
 from ..instances.suites.inputs import load_round
 from ..models.errors import KubestowError
+from ..models.eviction_limits import EvictionLimits
 from ..models.inputs.suite import KnownInstance, Suite, SuiteInstance, SuiteRound
 from ..models.kubernetes.features import FeatureGates
 from ..models.output_file import output_file, write_file
@@ -222,7 +223,11 @@ def load_rounds(
 
 def _options(suite: Suite) -> SolveOptions:
     options = SolveOptions(
-        time_limit=suite.time_limit, work_limit=suite.work_limit, seed=suite.seed, prefer=suite.prefer
+        time_limit=suite.time_limit,
+        work_limit=suite.work_limit,
+        seed=suite.seed,
+        prefer=suite.prefer,
+        limits=EvictionLimits(rights=suite.rights),
     )
     return options if suite.workers is None else replace(options, workers=suite.workers)
 
@@ -331,6 +336,8 @@ def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
     """
     effort = {"time-limit": suite.time_limit, "workers": 1, "seed": suite.seed, "prefer": suite.prefer}
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
+    if suite.rights != "full":  # earlier releases lack the flag
+        rules["rights"] = suite.rights
     if instance.detect_release:
         del rules["kube-version"]
     flags = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]

@@ -20,8 +20,9 @@ from ..planners.comparison.rollouts import with_rollouts
 from ..planners.comparison.scenarios import scenario_conditions
 from ..planners.comparison.what_if import with_daemons_and_budgets
 from ..planners.first_attempt import after_first_attempt
+from ..planners.harm.extra_rights import with_extra_rights
 from ..planners.unchecked_proofs import UNCHECKED_ROUND, has_unchecked_proof
-from ..solver.api import SolveOptions, load_solver, solve_both, solve_greedy_round, solve_round
+from ..solver.api import SolveOptions, load_solver, solve_both_rounds, solve_greedy_round, solve_round
 from .control_plane.manifests import skip_reason
 from .measures import numbered_measures, run_notes
 from .origins import Loaded, OwnGenerated
@@ -38,6 +39,11 @@ if TYPE_CHECKING:
     from ..solver.plans.outcome import SolvedRound
     from .external import ExternalScheduler
     from .plan import External, Run
+
+_EXTRA_RIGHTS = (
+    "the optimum places pods by preemptions that kube-scheduler does not make; "
+    "for equal rights, give a variant `rights: kube-scheduler`"
+)
 
 
 @dataclass
@@ -132,10 +138,15 @@ def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_
         plan, own_fields = _external_plan(_scheduler(run, run.external), case, snapshot, options)
     elif run.scheduler == "greedy":
         plan = case.greedy or solve_greedy_round(snapshot, options.prefer, waited=load_seconds).plan
-    elif case.needs_greedy:
-        plan, case.greedy = solve_both(snapshot, options, waited=load_seconds, known=known)
     else:
-        plan = solve_round(snapshot, options, waited=load_seconds, known=known).plan
+        if case.needs_greedy:
+            solved, greedy = solve_both_rounds(snapshot, options, waited=load_seconds, known=known)
+            case.greedy = greedy.plan
+        else:
+            solved = solve_round(snapshot, options, waited=load_seconds, known=known)
+        plan = with_extra_rights(solved)
+    notes = [UNCHECKED_ROUND] if has_unchecked_proof(plan) else []
+    notes += [_EXTRA_RIGHTS] if plan.extra_rights else []
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
     fields: dict[str, Any] = run_fields(run, digest) | {
         "kube_version": snapshot.kube_version.value,
@@ -147,7 +158,7 @@ def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_
         "conditions": "\n".join(item.cause for item in plan.conditions) or None,
         "seconds": plan.stats.wall_seconds,
         **(plan.exposure.model_dump(exclude={"workloads"}) if plan.exposure else {}),
-        "notes": UNCHECKED_ROUND if has_unchecked_proof(plan) else None,
+        "notes": "\n".join(notes) or None,
         **own_fields,
     }
     rows = tuple(StudyRow(**fields, **_tier_fields(plan, n, tier)) for n, tier in enumerate(plan.tiers))

@@ -7,7 +7,7 @@ import re
 from dataclasses import replace
 from glob import glob, has_magic
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
+from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
 
 from pydantic import ValidationError
 
@@ -16,6 +16,7 @@ from ...models.inputs.study_file import OwnScheduler, Scheduler, Source
 from ...models.inputs.suite import Suite, SuiteInstance
 from ...models.kubernetes.features import OPT_IN_SINCE, FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ...models.plan import Rights
 from ...models.results.study import GIVEN
 from ...models.tiers import PREFERENCES
 from ...models.validation.reading import first_error
@@ -96,6 +97,7 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
         workers=top.parsed("workers", _workers, None),
         seed=top.integer("seed", 0),
         prefer=top.parsed("prefer", _preference, "none"),
+        rights=top.parsed("rights", _rights, "full"),
         scheduler=_given_scheduler(top, file),
         schedulers=_named_schedulers(top, file),
         extensions=top.parsed("extensions", _functions, _functions([])),
@@ -307,6 +309,12 @@ def _preference(value: Any) -> str:
     if value not in PREFERENCES:
         raise ValueError(f"must be one of {', '.join(PREFERENCES)}, not {value!r}")
     return str(value)
+
+
+def _rights(value: Any) -> Rights:
+    if value not in get_args(Rights):
+        raise ValueError(f"must be one of {', '.join(get_args(Rights))}, not {value!r}")
+    return cast("Rights", value)
 
 
 def _require_names(top: Section, instances: Sequence[SuiteInstance]) -> None:

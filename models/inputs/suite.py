@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from ..extensions import ACTIVE
 from ..kubernetes.features import SINCE
+from ..plan import Rights
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -105,6 +106,8 @@ class Suite:
         The seed of the search.
     prefer : str
         The last tier of every round: none, scores, pack or spread.
+    rights : str
+        As `--rights`.
     scheduler : OwnScheduler or None
         The one that the command line's options refer to.
     schedulers : tuple of OwnScheduler
@@ -122,6 +125,7 @@ class Suite:
     workers: int | None = None
     seed: int = 0
     prefer: str = "none"
+    rights: Rights = "full"
     work_limit: float | None = None
     scheduler: OwnScheduler | None = None
     schedulers: tuple[OwnScheduler, ...] = ()
@@ -240,11 +244,13 @@ def violates_bound(sense: Sense, value: float, bound: float) -> bool:
 
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
-    """Describe the release, gates, preference and extensions of a round, for `KnownInstance.rules`."""
+    """Describe a round's release, gates, preference, rights and extensions, for `KnownInstance.rules`."""
     parts = [f"kube-scheduler {instance.kube_version.value}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
     # From its release in `SINCE`, a gate is on anyway, so enabling it changes nothing.
     parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]
     if suite.prefer != "none":
         parts.append(f"prefer {suite.prefer}")
+    if suite.rights != "full":
+        parts.append(f"rights {suite.rights}")
     return ", ".join([*parts, *map(str, ACTIVE)])

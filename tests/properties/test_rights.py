@@ -1,10 +1,12 @@
 """The optimum's extra rights are reported, and `--rights kube-scheduler` removes exactly those."""
 
+import json
 from dataclasses import replace
 
 import pytest
+from click.testing import CliRunner
 from support.assertions.plans import OPTIONS, check_optimal
-from support.builders.core import cluster, group, node, pod
+from support.builders.core import cluster, group, manifest, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
 from support.generators.rights import tiny_full_cards, tiny_full_racks
 from support.generators.variants import held
@@ -13,6 +15,7 @@ from support.runners.rendering import rendered
 from support.sweeps import seeds
 
 import kubestow as ks
+from kubestow.cli import main
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions import rights
 from kubestow.framework.definitions.releases import RELEASES
@@ -137,3 +140,23 @@ def test_manual_lists_every_right_with_its_action_and_source():
     rows = [line.split(" | ") for line in (ROOT / "docs/model.md").read_text().splitlines()]
     listed = {row[0].strip("| `"): (row[1], row[3].removesuffix(" |")) for row in rows if len(row) == 4}
     assert all(listed[name] == (right.action, right.source) for name, right in rights.RIGHTS.items())
+
+
+@pytest.mark.slow
+def test_study_variant_holds_the_optimum_and_the_default_gets_a_note():
+    variants = [{"name": "full"}, {"name": "held", "rights": "kube-scheduler"}]
+    studied = ks.Study([full_card()], schedulers=["optimal"], variants=variants, work_limit=1).run()
+    rows = studied.rows().query("tier == 'scheduled[priority=10]'").set_index("variant")
+    assert rows.value.to_dict() == {"full": 1, "held": 0}
+    assert "preemptions that kube-scheduler does not make" in rows.notes["full"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("setting, n_placed", [("full", 1), ("kube-scheduler", 0)])
+def test_suite_records_the_optimum_under_its_rights(tmp_path, setting, n_placed):
+    (tmp_path / "round.yaml").write_text(manifest(full_card()))
+    (tmp_path / "suite.yaml").write_text(f"rights: {setting}\nworkLimit: 1\ninstances: [round.yaml]\n")
+    assert CliRunner().invoke(main, ["regress", "run", str(tmp_path), "--update"]).exit_code == 0
+    [record] = json.loads((tmp_path / "best-known.json").read_text())["instances"].values()
+    assert record["optimal"][0]["value"] == n_placed
+    assert ("rights kube-scheduler" in record["rules"]) == (setting != "full")
