@@ -1,9 +1,9 @@
 """The optimum's extra rights are reported, and `--rights kube-scheduler` removes exactly those."""
 
-import json
 from dataclasses import replace
 
 import pytest
+import yaml
 from click.testing import CliRunner
 from support.assertions.plans import OPTIONS, check_optimal
 from support.builders.core import cluster, group, manifest, node, pod
@@ -146,7 +146,7 @@ def test_manual_lists_every_right_with_its_action_and_source():
 def test_study_variant_holds_the_optimum_and_the_default_gets_a_note():
     variants = [{"name": "full"}, {"name": "held", "rights": "kube-scheduler"}]
     studied = ks.Study([full_card()], schedulers=["optimal"], variants=variants, work_limit=1).run()
-    rows = studied.rows().query("tier == 'scheduled[priority=10]'").set_index("variant")
+    rows = studied.runs().query("tier == 'scheduled[priority=10]'").set_index("variant")
     assert rows.value.to_dict() == {"full": 1, "held": 0}
     assert "preemptions that kube-scheduler does not make" in rows.notes["full"]
 
@@ -157,6 +157,6 @@ def test_suite_records_the_optimum_under_its_rights(tmp_path, setting, n_placed)
     (tmp_path / "round.yaml").write_text(manifest(full_card()))
     (tmp_path / "suite.yaml").write_text(f"rights: {setting}\nworkLimit: 1\ninstances: [round.yaml]\n")
     assert CliRunner().invoke(main, ["regress", "run", str(tmp_path), "--update"]).exit_code == 0
-    [record] = json.loads((tmp_path / "best-known.json").read_text())["instances"].values()
+    [record] = yaml.safe_load((tmp_path / "best-known.yaml").read_text())["instances"].values()
     assert record["optimal"][0]["value"] == n_placed
     assert ("rights kube-scheduler" in record["rules"]) == (setting != "full")
