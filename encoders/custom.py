@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from functools import wraps
 from itertools import chain
 from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
+from ..framework.index.real_names import overlay, with_real_names
 from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import attributed
@@ -33,11 +35,16 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
         def call(problem: Problem, *arguments: object) -> object:
             if not any(profile.filters(family.name) for profile in problem.cluster.profiles.values()):
                 return inactive_result
-            result = function(problem, *arguments)
+            result = function(_as_its_filter_sees(problem), *arguments)
             return list(result) if inactive_result == () else result  # a generator raises only when read
 
         call.__name__ = getattr(function, "__name__", "a hook")
         return attributed(label, call)
+
+    @wraps(family.encode)
+    def encode(ctx: Context) -> object:
+        problem = _as_its_filter_sees(ctx.problem)
+        return family.encode(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
 
     def couple_all(problem: Problem) -> list[Tie]:
         return [Tie(problem.classes, problem.victims)] if family.applies(problem) else []
@@ -53,7 +60,7 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
     return Family(
         family.name,
         hook(family.applies, False),
-        lambda ctx: _run_encoder(ctx, label, family.encode),
+        lambda ctx: _run_encoder(ctx, label, encode),
         limit=hook(family.limit, None),
         ties=hook(couple_all if family.ties is no_ties and not is_local else family.ties, ()),
         order_sensitive=hook(
@@ -62,6 +69,11 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
         heedless=hook(family.heedless, False),
         own_moves=hook(family.own_moves, False),
     )
+
+
+def _as_its_filter_sees(problem: Problem) -> Problem:
+    cluster = with_real_names(problem.cluster)
+    return problem if cluster is problem.cluster else overlay(problem, cluster=cluster)
 
 
 def _relations_on_shared_nodes(problem: Problem, carriers: Iterable[PodClass]) -> Iterator[Relation]:

@@ -116,6 +116,8 @@ class Snapshot:
         Whether the tiers of `kubestow.tier` are left out, as by planners that have their own objective.
     original_templates : mapping
         By kind and key, the template that a workload had before `what-if` edited it.
+    real_names : mapping
+        By key, the real name of a pod that has a temporary one, such as a replacement beside its predecessor.
     documents : Documents or None
         Its source, if that is a set of files.
     """
@@ -143,6 +145,7 @@ class Snapshot:
     ignores_quotas: bool = False
     ignores_custom_tiers: bool = False
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
+    real_names: Mapping[str, str] = field(default_factory=dict, compare=False, kw_only=True)
     documents: Documents | None = field(default=None, compare=False, repr=False)
 
     nodes: tuple[Node, ...] = ()

@@ -54,7 +54,8 @@ def plugin_keys(cluster: "Cluster") -> list[Hashable] | None:
         args = next(iter(cluster.profiles.values())).args(factory.name)
         reads = trials.reads_of_plugin(factory, args)
         if issubclass(factory, StaticFilter):
-            columns.append(list(_verdict_keys(factory(scratch, args), whole_keys, PathValues(reads))))
+            plugin = factory(scratch.for_custom_plugins(), args)
+            columns.append(list(_verdict_keys(plugin, whole_keys, PathValues(reads))))
         elif issubclass(factory, FilterPlugin):
             needs_whole_pods = True
         if issubclass(factory, ScorePlugin) or not issubclass(factory, StaticFilter):

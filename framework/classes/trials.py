@@ -1,7 +1,8 @@
 """Call a user's plugin or tier on trial placements, to learn which fields of pods it reads.
 
 Code may read a field only for some pods, on some nodes, or beside other pods. The trials therefore cover
-each group of equivalent pods, on empty and on crowded nodes. Their results are discarded.
+each group of equivalent pods, on empty and on crowded nodes. Their results are discarded. A read that they
+do not reach is assumed to tell replicas apart (`unreached`).
 """
 
 import inspect
@@ -19,6 +20,7 @@ from ...models.extensions import attributed
 from ..definitions.status import Status
 from ..plugins import FilterPlugin, Plugin, ScorePlugin, StaticFilter
 from ..state.state import State
+from .unreached import counting_unreached_reads
 from .watched import IDENTITY, Path, watched
 
 if TYPE_CHECKING:
@@ -48,8 +50,8 @@ class Trials:
     def reads_of_plugin(self, factory: type[Plugin], args: "PluginArgs") -> set[Path]:
         """Return the paths that a filter or score plugin reads."""
         reads: set[Path] = set()
-        view = watched(self._cluster, reads, {factory.__module__})
-        with _reading_everything_on_failure(reads):
+        view = watched(self._cluster.for_custom_plugins(), reads, {factory.__module__})
+        with counting_unreached_reads(factory, reads), _reading_everything_on_failure(reads):
             plugin = factory(view, args)
             if isinstance(plugin, StaticFilter):
                 for pods in self._groups:
@@ -66,7 +68,7 @@ class Trials:
         reads: set[Path] = set()
         cluster, value = self._cluster, attributed(tier.name, tier.value)
         view = watched(cluster, reads)
-        with _reading_everything_on_failure(reads):
+        with counting_unreached_reads(tier.value, reads), _reading_everything_on_failure(reads):
             for victims in (frozenset[int](), frozenset(cluster.bound)):
                 value(view, MappingProxyType(self._crowded_placement), victims)
             for node in self._nodes(_MAX_STEPS // max(len(self._neighbours), cluster.n_nodes, 1)):

@@ -44,6 +44,7 @@ from .podinfo import (
 )
 from .ports import host_ports
 from .queue_order import queue_key
+from .real_names import with_real_names
 from .replicas import Replicas
 from .taints import TaintClasses
 
@@ -417,7 +418,7 @@ class Cluster:
 
     def for_custom_plugins(self) -> "Cluster":
         """Return the cluster that users' plugins read; a simulation's differs from its index."""
-        return self
+        return with_real_names(self)
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the cached value of a key, calling `make()` on first use.

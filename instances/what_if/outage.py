@@ -42,9 +42,11 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
     # In all three cases the old pod stays on its node, where it counts for affinity and holds its volumes.
     # So a deleted one is put back, under a new name because its replacement has the old one.
     pods = {pod.key: pod for pod in changed.snapshot.pods}
+    real_names = dict(changed.snapshot.real_names)
     for pod in affected:
         old_pod = pod if pod.key in not_replaced else renamed_pod(pod, f"{pod.name}-terminating")
         pods[old_pod.key] = _not_ready(old_pod, before.now)
+        real_names[old_pod.key] = pod.name
     nodes = tuple(
         with_reachability(node, reachable=False) if node.name in names else node for node in before.nodes
     )
@@ -57,7 +59,7 @@ def outage(changed: ChangedCluster, change: Outage) -> ChangedCluster:
         )
     return replace(
         changed,
-        snapshot=replace(changed.snapshot, nodes=nodes, pods=tuple(pods.values())),
+        snapshot=replace(changed.snapshot, nodes=nodes, pods=tuple(pods.values()), real_names=real_names),
         unreachable=(*changed.unreachable, *names),
         notes=(*changed.notes, *notes),
     )

@@ -2,11 +2,12 @@
 
 To move a pod is to evict it and to place the new pod that its controller creates. The replacements are added
 as pending pods named `<pod>-moved`, so that a planner can test them on nodes like any other pod.
+Users' rules see the old name, which a StatefulSet keeps.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Final
 
 from ..kubernetes.pod import Pod
@@ -60,7 +61,9 @@ def with_replacements(
             _, new = created[key] = pair
             used_keys.add(new.key)
             factory.store(factory.with_claims(new, old=pod))
-    return WithReplacements(factory.result(), {key: new.key for key, (_, new) in created.items()}, created)
+    real_names = {**snapshot.real_names, **{new.key: old.name for old, new in created.values()}}
+    result = replace(factory.result(), real_names=real_names)
+    return WithReplacements(result, {key: new.key for key, (_, new) in created.items()}, created)
 
 
 def _unused_name(pod: Pod, used_keys: set[str]) -> str:

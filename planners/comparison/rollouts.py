@@ -185,12 +185,13 @@ class _RolloutSimulator:
         self.snapshot = replace(snapshot, replica_sets=tuple(sets.values()))
         self._factory = PodFactory(self.snapshot)
         self._used_keys = {pod.key for pod in snapshot.pods}
+        self._real_names = dict(snapshot.real_names)
         self.objects: dict[str, list[KubeObject]] = {}
         for rollout, owner in zip(rollouts, new_owners, strict=True):
             self._prepare(rollout, owner)
         self.created: dict[str, None] = {}
         self.deleted: dict[str, None] = {}
-        self._cluster = cluster = build_cluster(self._factory.result())
+        self._cluster = cluster = build_cluster(replace(self._factory.result(), real_names=self._real_names))
         self._state, self._pdb_tracker = State.initial(cluster), PdbTracker(cluster)
         self._deletions = Deletions(owners, snapshot.custom_resources, snapshot.pods)
         # The index of each existing pod, by key.
@@ -231,6 +232,7 @@ class _RolloutSimulator:
                 indexed = renamed_pod(pod, name)
                 self._used_keys.add(indexed.key)
                 rollout.new.append(pod if keeps_names else indexed)
+                self._real_names[indexed.key] = rollout.new[-1].name
                 objects = self.objects[rollout.new[-1].key] = factory.with_claims(indexed, old=old.get(place))
                 factory.store(objects)
 

@@ -181,7 +181,9 @@ def _sets_that_fit(
         renamed_pod(changed_fields(only_this_pod, steps).pods[0], f"{pod.name}~{k}")
         for k, steps in enumerate(sets)
     ]
-    cluster = build_cluster(replace(snapshot, pods=(*snapshot.pods, *copies)), like=before.cluster)
+    real_names = {**snapshot.real_names, **{copy.key: pod.name for copy in copies}}
+    with_copies = replace(snapshot, pods=(*snapshot.pods, *copies), real_names=real_names)
+    cluster = build_cluster(with_copies, like=before.cluster)
     plan = start_from(before, cluster) or Outcome()
     state = replay_moves(cluster, plan.moves, plan.allocations).end
     for steps, copy in zip(sets, copies, strict=True):
