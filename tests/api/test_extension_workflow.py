@@ -166,9 +166,7 @@ def test_new_bare_pod_falls_back_at_its_second_attempt(is_stored):
     nodes = ks.node("a", zone="a", cpu="8"), ks.node("b", zone="b", cpu="1")
     cluster = ks.cluster(nodes, web.named("old").on("a"), web.spread("zone").changed(with_criteria))
     plan, answer = ks.solve(cluster, workers=1), ks.why(cluster, "web", workers=1)
-    assert (len(plan.placed), answer.document["answer"]) == (
-        (0, "impossible") if is_stored else (1, "placed")
-    )
+    assert (len(plan.placed), answer.document["answer"]) == (1, "placed")
     assert all("PreemptionFailed" in " ".join(result.notes) for result in (plan, answer))
 
 

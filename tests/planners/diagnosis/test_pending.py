@@ -1,7 +1,7 @@
 """The summary that groups unscheduled pods by the root cause that blocks them."""
 
 import shlex
-from types import SimpleNamespace
+from dataclasses import replace
 
 import pytest
 from support.docs.manual import run
@@ -139,7 +139,7 @@ def test_summary_exits_with_130_after_ctrl_c_during_the_search(monkeypatch):
     def interrupted_search(snapshot, *args, **keywords):
         solved = solve_greedy_round(snapshot)
         stats = solved.plan.stats.model_copy(update={"interrupted": True})
-        return SimpleNamespace(plan=solved.plan.model_copy(update={"stats": stats}))
+        return replace(solved, plan=solved.plan.model_copy(update={"stats": stats}))
 
     monkeypatch.setattr("kubestow.planners.causes.summary.solve_round", interrupted_search)
     result = run("kubestow explain zone-spread-dead-end")
