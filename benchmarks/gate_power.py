@@ -13,6 +13,7 @@ from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, SCORE
 from kubestow.instances import catalogue
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
+from kubestow.models.output_file import write_file
 from kubestow.models.snapshot import Snapshot
 from kubestow.reports.studies.regress import verdict_of
 from kubestow.solver.api import solve_greedy
@@ -62,11 +63,11 @@ class Gate:
         self._folder = folder
         scheduler = {"binary": "kube-scheduler --config profile.json", "repeats": repeats}
         suite = {"instances": catalogue.names(), "scheduler": scheduler, "kubeVersion": RELEASE}
-        (folder / "suite.yaml").write_text(json.dumps(suite | {"workLimit": 1, "workers": 1}))
+        write_file(folder / "suite.yaml", json.dumps(suite | {"workLimit": 1, "workers": 1}))
 
     def run(self, examples: Sequence[str], point: str = "", plugin: str = "") -> JudgedSuite:
         """Check some examples, without a plugin."""
-        (self._folder / "profile.json").write_text(json.dumps(configuration(point, plugin)))
+        write_file(self._folder / "profile.json", json.dumps(configuration(point, plugin)))
         options = {"against": None, "max_ratio": None, "only": examples, "logs": str(self._folder / "logs")}
         return run_suite(str(self._folder), options)
 

@@ -7,10 +7,8 @@ from itertools import compress
 from typing import TYPE_CHECKING, NamedTuple
 
 from ... import __version__
-from ...framework.planning.measures.preferences import soft_spread_constraints
-from ...framework.planning.measures.skew import excess
-from ...framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ...models.inputs.suite import SUITE_TIERS, KnownTier
+from ...planners.comparison.unmet_counts import unmet_counts
 from .changed_pods import decisions_of
 
 if TYPE_CHECKING:
@@ -65,14 +63,12 @@ def sample_of(recorded: KnownInstance | None, scheduler: str) -> Sample:
 
 def sample_from(solved: SolvedRound) -> Sample:
     """Return the tiers and decisions of greedy or a user's scheduler."""
-    plan, final = solved.plan, (solved.cluster, solved.end, solved.outcome.placed)
+    plan = solved.plan
     tiers = [KnownTier(name=t.name, sense=t.sense, value=t.value, by=__version__) for t in plan.tiers]
-    unmet = unmet_soft_constraints(*final)
     counts = (
         *(plan.exposure.counts if plan.exposure else (0, 0)),
         len(plan.evictions),
-        unmet.total - unmet.topology_spread,
-        excess(*final, soft_spread_constraints),  # with the profile's default constraints
+        *unmet_counts(solved),
     )
     for name, count in zip(SUITE_TIERS, counts, strict=True):
         tiers.append(KnownTier(name=name, sense="min", value=count, by=__version__))

@@ -83,6 +83,7 @@ def written_case_of(snapshot: Snapshot) -> Case:
     if documents is not None:
         settings = ("KubeSchedulerConfiguration", "SnapshotInfo")
         case = [each for each in documents.values() if each["kind"] not in settings]
+        case.sort(key=lambda each: str(each["metadata"].get("creationTimestamp") or ""))
         case += [*configuration_manifests(snapshot), SnapshotInfo.raw(snapshot.now)]
         with suppress(KubestowError):
             if objects_of(loaded(case, snapshot)).keys() == objects_of(snapshot).keys():
