@@ -300,7 +300,7 @@ def test_interrupted_suite_writes_nothing(suite, monkeypatch):
 
     rewrite(suite, "greedy", value=1)
     before = (suite / "best-known.yaml").read_text()
-    monkeypatch.setattr("kubestow.studies.regress.running.solve_both", interrupt)
+    monkeypatch.setattr("kubestow.studies.regress.running.solve_both_rounds", interrupt)
     result = run("run", suite, "--update", "-q", code=130)
     assert "nothing was written" in result.stderr
     assert (suite / "best-known.yaml").read_text() == before
