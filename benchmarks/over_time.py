@@ -20,7 +20,9 @@ from .registry import BenchSpec, Case, Column, Row, register
 
 FILES: Final = {"Philly": "philly/philly.csv", "Helios": "helios/helios_venus_2vc_sept.csv"}
 WINDOWS: Final = 8
-JOBS: Final = 70
+JOBS: Final = {"Philly": 70, "Helios": 30, "sample": 5}
+"""The jobs of a window. Those of Helios have ten times the pods."""
+
 WORK_LIMIT: Final = 1.0
 TIE: Final = 1.0
 """Mean waits that differ by fewer seconds are equal."""
@@ -68,7 +70,7 @@ def with_strategy(scenario: Scenario, strategy: str) -> Scenario:
 
 def measure(trace: str, window: int) -> dict[str, Any]:
     jobs = sorted(job for job in jobs_of(trace) if job[1] > 0 and job[2] > 0)
-    scenario = window_scenario(jobs[window * JOBS : (window + 1) * JOBS])
+    scenario = window_scenario(jobs[window * JOBS[trace] : (window + 1) * JOBS[trace]])
     runs = {name: (with_strategy(scenario, name), "greedy", {}) for name in GREEDY}
     runs |= {name: (scenario, "optimal", options) for name, options in OPTIMAL.items()}
     row: dict[str, Any] = {"nodes": len(scenario.snapshot.nodes)}
@@ -125,7 +127,8 @@ OVER_TIME = register(
         name="over-time",
         title="Optimal rounds over time",
         description=f"""
-The first {WINDOWS} windows of {JOBS} jobs from one virtual cluster of each [trace](#published-data). A window
+The first {WINDOWS} windows from one virtual cluster of each [trace](#published-data), with {JOBS["Philly"]} jobs
+of Philly or {JOBS["Helios"]} of Helios. A window
 starts on empty nodes of 8 GPUs: the fewest that hold its largest job, and on average the jobs that would run
 if none waited. Jobs above 8 GPUs are gangs. Greedy scores CPUs and GPUs by either strategy, and optimal
 rounds have a work limit of 1. Times are means over the windows. W-T-L counts the windows with a shorter,

@@ -22,7 +22,8 @@ if TYPE_CHECKING:
     from ...simulation.world import World
 
 _MAX_ROUNDS: Final = 10
-"""The maximum number of rounds at one instant, since a round may requeue pods for another one at once."""
+"""A round may requeue pods for another at once. After so many at one instant, or that only move nominations
+back and forth, the next ones wait."""
 
 
 class RoundTimer:
@@ -37,6 +38,8 @@ class RoundTimer:
         self._busy_until = 0
         self._last_round_time = -1
         self._rounds_at_this_time = 0
+        self._futile_rounds = 0  # those with an effect since a pod was created, bound or stopped
+        self._last_progress = 0
         self._seen_version: int | None = None  # of the world, after a round that had no effect
         self._settled: set[str] = set()  # the pods that plans have left pending in that version
         self._held: set[str] = set()  # those that the next change retries, whatever their hints
@@ -51,8 +54,11 @@ class RoundTimer:
             return
         self._is_scheduled = True
         time, interval = max(world.clock.now, self._busy_until) + self.cycle, world.delays.optimal_interval
+        is_futile = self._futile_rounds >= _MAX_ROUNDS and self._last_progress == world.jobs.last_change
         if time == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS:
             time += 1 if interval else SECOND
+        elif not interval and is_futile:
+            time += SECOND
         if interval:
             time = -(-time // interval) * interval  # rounded up to a multiple of the interval
         world.agenda.at(time, self._start_round, LATE)
@@ -86,6 +92,9 @@ class RoundTimer:
         world = self._world
         self._busy_until = world.clock.now + max(n_cycles - 1, 0) * self.cycle
         self._seen_version = None if had_effect else world.version
+        if self._last_progress != world.jobs.last_change:
+            self._last_progress, self._futile_rounds = world.jobs.last_change, 0
+        self._futile_rounds += had_effect
         for item in unscheduled:
             if self._heeds_all_changes or not (item.rejectors or world.delays.optimal_interval):
                 self._held.add(item.key)

@@ -275,7 +275,7 @@ def test_members_that_preempt_each_other_cause_at_most_two_rounds_at_once(tmp_pa
     y_and_z = members("y", cpu=3, priority=10) + members("z", cpu=3, priority=0)
     events = at(5, members("x", cpu=2, priority=10)), at(10, y_and_z)
     result = run(tmp_path, objects, *events, scheduler=OptimalScheduler)
-    assert result.times("PodEvicted", pod="default/x") == [10]
+    assert result.times("PodEvicted", pod="default/x") == [10.001]
     assert bind_times(result, "y") == [10 + 30]
     assert max_simultaneous_rounds(result) <= 2
 
@@ -285,7 +285,7 @@ def test_members_bind_together_after_terminating_pod_leaves(tmp_path):
     events = {"at": "5s", "delete": "Pod default/low"}, at(6, members("ab"))
     result = run(tmp_path, objects, *events, scheduler=OptimalScheduler)
     [deleted_at] = result.times("PodGone", pod="default/low")
-    assert set(result.times("PodBound")) == {deleted_at}
+    assert set(result.times("PodBound")) == {deleted_at + 0.001}
     assert result.record.evictions == 0
     assert not overfull(result, capacity=4)
     assert max_simultaneous_rounds(result) == 1
