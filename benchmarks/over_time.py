@@ -127,12 +127,12 @@ OVER_TIME = register(
         name="over-time",
         title="Optimal rounds over time",
         description=f"""
-The first {WINDOWS} windows from one virtual cluster of each [trace](#published-data), with {JOBS["Philly"]} jobs
-of Philly or {JOBS["Helios"]} of Helios. A window
-starts on empty nodes of 8 GPUs: the fewest that hold its largest job, and on average the jobs that would run
-if none waited. Jobs above 8 GPUs are gangs. Greedy scores CPUs and GPUs by either strategy, and optimal
-rounds have a work limit of 1. Times are means over the windows. W-T-L counts the windows with a shorter,
-equal (within a second) and longer mean wait, and p is their sign test, not corrected.""",
+The first {WINDOWS} windows from one virtual cluster of each [trace](#published-data), with
+{JOBS["Philly"]} jobs of Philly or {JOBS["Helios"]} of Helios. A window starts on empty nodes of 8 GPUs: the
+fewest that hold its largest job, and on average the jobs that would run if none waited. Jobs above 8 GPUs are
+gangs. Greedy scores CPUs and GPUs by either strategy, and optimal rounds have a work limit of 1. Times are
+means over the windows. W-T-L counts the windows with a shorter, equal (within a second) and longer mean wait,
+and p is their sign test, not corrected.""",
         cases=_CASES,
         quick_cases=({"trace": "sample", "window": 0},),
         measure=measure,

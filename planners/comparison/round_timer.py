@@ -22,8 +22,8 @@ if TYPE_CHECKING:
     from ...simulation.world import World
 
 _MAX_ROUNDS: Final = 10
-"""A round may requeue pods for another at once. After so many at one instant, or that only move nominations
-back and forth, the next ones wait."""
+"""A round may requeue pods for another at once. After so many at one instant, or in a row without progress,
+the next ones wait."""
 
 
 class RoundTimer:
@@ -38,8 +38,8 @@ class RoundTimer:
         self._busy_until = 0
         self._last_round_time = -1
         self._rounds_at_this_time = 0
-        self._futile_rounds = 0  # those with an effect since a pod was created, bound or stopped
-        self._last_progress = 0
+        self._futile_rounds = 0  # in a row, during which no pod was created, bound or stopped
+        self._last_progress = 0  # the time of that, when the last round began
         self._seen_version: int | None = None  # of the world, after a round that had no effect
         self._settled: set[str] = set()  # the pods that plans have left pending in that version
         self._held: set[str] = set()  # those that the next change retries, whatever their hints
@@ -54,10 +54,11 @@ class RoundTimer:
             return
         self._is_scheduled = True
         time, interval = max(world.clock.now, self._busy_until) + self.cycle, world.delays.optimal_interval
-        is_futile = self._futile_rounds >= _MAX_ROUNDS and self._last_progress == world.jobs.last_change
+        is_futile = (world.clock.now, world.jobs.last_change) == (self._last_round_time, self._last_progress)
+        self._futile_rounds = self._futile_rounds + 1 if is_futile else 0
         if time == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS:
             time += 1 if interval else SECOND
-        elif not interval and is_futile:
+        elif not interval and self._futile_rounds >= _MAX_ROUNDS:
             time += SECOND
         if interval:
             time = -(-time // interval) * interval  # rounded up to a multiple of the interval
@@ -67,7 +68,7 @@ class RoundTimer:
         now = self._world.clock.now
         self._is_scheduled = False
         self._rounds_at_this_time = self._rounds_at_this_time + 1 if now == self._last_round_time else 1
-        self._last_round_time = now
+        self._last_round_time, self._last_progress = now, self._world.jobs.last_change
         if self._world.version != self._seen_version:
             self._settled.clear()
         self._plan_round()
@@ -92,9 +93,6 @@ class RoundTimer:
         world = self._world
         self._busy_until = world.clock.now + max(n_cycles - 1, 0) * self.cycle
         self._seen_version = None if had_effect else world.version
-        if self._last_progress != world.jobs.last_change:
-            self._last_progress, self._futile_rounds = world.jobs.last_change, 0
-        self._futile_rounds += had_effect
         for item in unscheduled:
             if self._heeds_all_changes or not (item.rejectors or world.delays.optimal_interval):
                 self._held.add(item.key)

@@ -82,7 +82,7 @@ def _own_round(
             _check_preemption_of_peers(solved, decisions.source, world.scenario)
             notes = notes[:-1]
     except KubestowError as error:
-        raise KubestowError(f"{world.scenario.name} at {world.clock.now / SECOND:g} s: {error}") from error
+        raise KubestowError(f"{world.scenario.name} at {world.clock.now / SECOND:.12g} s: {error}") from error
     for note in notes:
         world.record.note(Note.of(note).uncounted)  # so that it appears once
     return solved, decisions.wake_after if isinstance(decisions, Placements) else None

@@ -193,11 +193,12 @@ class OptimalScheduler:
         else:
             solved = solve_round(snapshot, options, after=self._previous_round)
             self._previous_round = solved if self._warm else None
-            world.record.proven_rounds = (world.record.proven_rounds or 0) + (solved.plan.status == "OPTIMAL")
         if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
             collect_young()
         if solved.plan.stats.interrupted:
             raise KeyboardInterrupt  # it ends the run, not this round alone
+        if world.record.proven_rounds is not None:
+            world.record.proven_rounds += solved.plan.status == "OPTIMAL"
         return solved
 
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod], turns: Mapping[str, int]) -> bool:

@@ -154,8 +154,7 @@ WORKLOAD = Workload.model_validate(TEMPLATES)
 def test_workload_creates_and_deletes_its_tree(scheduler):
     events = (at(5, WORKLOAD), at(9, pods("w-lead", 1), pods("w-workers", 2)))
     result = run((node("n-0"), node("n-1")), *events, scheduler=scheduler)
-    expected_second = 10 if scheduler is OptimalScheduler else 9  # optimal rounds run every 5 s
-    assert set(bind_times(result).values()) == {expected_second}
+    assert set(bind_times(result).values()) == {9}
     parents = {
         item.name: item.spec.parent_composite_pod_group_name
         for kind in (CompositePodGroup, PodGroup)

@@ -59,7 +59,7 @@ def test_own_scheduler_and_tier_over_time():
         result = ks.simulate(write_scenario(*TWO_PODS), scheduler=["greedy", first_fit])
     samples = result.tiers().query("seconds in (9, 11, 39, 41)").groupby("scheduler").value.agg(list)
     assert samples.to_dict() == {"greedy": [0, 2, 2, 1], "first_fit": [0, 1, 1, 1]}
-    assert result.to_dict()["runs"]["first_fit"]["tiers"]["nodesUsed"]["mean"] == 51 / 60
+    assert result.to_dict()["runs"]["first_fit"]["tiers"]["nodesUsed"]["mean"] == pytest.approx(50 / 60)
     assert "nodesUsed, mean over time" in str(result)
 
 
@@ -83,8 +83,8 @@ def test_pod_that_the_scheduler_skips_is_offered_again():
 @pytest.mark.parametrize(
     "schedule, message",
     [
-        (lambda snapshot: 1 / 0, "at 10 s: scheduler given: <lambda> raised ZeroDivisionError"),
-        (lambda snapshot: None, "at 10 s: scheduler given: must return a mapping"),
+        (lambda snapshot: 1 / 0, "at 10.001 s: scheduler given: <lambda> raised ZeroDivisionError"),
+        (lambda snapshot: None, "at 10.001 s: scheduler given: must return a mapping"),
         (lambda snapshot: {"a": "nowhere"}, "'nowhere' is not a node"),
         ([first_fit, first_fit], "pass a mapping with distinct names"),
         ("best", "must be one of greedy, optimal, both, a function"),
