@@ -102,7 +102,7 @@ class Shortages:
     def has_full_node(self, state: State, demand: Demand) -> bool:
         """Whether NodeResourcesFit rejects a node."""
         by_node = self._current(state, None).by_node[demand.row]
-        return np.count_nonzero(by_node) < np.count_nonzero(self._eligible[demand.row])
+        return bool(np.count_nonzero(by_node) < np.count_nonzero(self._eligible[demand.row]))
 
     def _current(self, state: State, evicts_below: int | None) -> _Counts:
         counts = self._counts.get(evicts_below)

@@ -245,7 +245,7 @@ class Backlog:
         self.timestamp[rows] = ends
         self.failures[rows] += 1
         self.waiting = np.concatenate((self.waiting, rows)) if len(self.waiting) else rows
-        return last_numbers.item(-1)
+        return int(last_numbers[-1])
 
     # -- queries ------------------------------------------------------------
 

@@ -7,7 +7,7 @@ again. Such periods are counted, and not run.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, TypeVar
 
 import numpy as np
 
@@ -16,9 +16,13 @@ from .periodic import next_work, work_until
 from .scheduling_queue import FLUSH_EVERY
 
 if TYPE_CHECKING:
+    from collections import Counter
+
     from ..definitions.arrays import Ints
     from .queued_pod import Verdict
     from .scheduling_queue import SchedulingQueue
+
+Key = TypeVar("Key")
 
 
 class Attempts(Protocol):
@@ -53,12 +57,10 @@ class Repeater:
         while until - queue.clock.now > 3 * self._period and self._is_only_backlog():
             start = (queue.clock.now // FLUSH_EVERY + 2) * FLUSH_EVERY
             row = self._advance(start)
+            if self._is_only_backlog() and not queue.can_pop:
+                row = self._skip_periods(start, until)
             if queue.can_pop:
                 return row
-            if self._is_only_backlog():
-                row = self._skip_periods(start, until)
-                if queue.can_pop:
-                    return row
         return self._advance(until)
 
     def _is_only_backlog(self) -> bool:
@@ -139,8 +141,8 @@ class Repeater:
         self._attempts.log(rows, backlog.timestamp[rows] + period, n_periods, period)
         for kind, n_units in backlog.count_kinds(rows):
             self._attempts.count(kind.verdict, n_units * n_periods)
-        for current, before in ((counts.incoming, incoming), (counts.hints, hints)):
-            current.update({key: n_periods * n for key, n in (current - before).items()})  # type: ignore[operator, arg-type]
+        _repeat_growth(counts.incoming, incoming, n_periods)
+        _repeat_growth(counts.hints, hints, n_periods)
         counts.evaluations += n_periods * (counts.evaluations - evaluations)
         n_attempts = n_periods * backlog.n_pods(rows)
         backlog.timestamp[rows] += n_periods * period
@@ -150,3 +152,7 @@ class Repeater:
         queue.cycle += n_attempts
         queue.clock.now = start + (n_periods + 1) * period - 1
         return None
+
+
+def _repeat_growth(counts: Counter[Key], before: Counter[Key], n_times: int) -> None:
+    counts.update({key: n_times * n for key, n in (counts - before).items()})

@@ -79,7 +79,7 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
         axes.set_title(" ".join(title.split()), fontsize=9)
         axes.set_xlabel(axis)
         better = "higher" if items[0].sense == "max" else "lower"
-        axes.set_ylabel(f"{_axis_title(tier, is_simulated)}\n{better} is better", fontsize=9)
+        axes.set_ylabel(f"{_axis_title(tier, is_simulated)}\n({better} is better)", fontsize=9)
         include_zero(axes)
         axes.grid(axis="y", color="#e4e4e4")
         axes.ticklabel_format(axis="y", useOffset=False)
