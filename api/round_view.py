@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
-from numbers import Real
 from types import MappingProxyType
 from typing import TYPE_CHECKING
+
+import numpy as np
 
 from ..framework.build import build_cluster
 from ..framework.cycle.runtime import framework_for
@@ -123,7 +124,11 @@ class RoundView:
 
         The earliest request counts. It is part of `placements`, and lasts until the next round.
         """
-        if isinstance(seconds, bool) or not isinstance(seconds, Real) or not 0 < seconds < inf:
+        if (
+            isinstance(seconds, bool)
+            or not isinstance(seconds, int | float | np.number)
+            or not 0 < seconds < inf
+        ):
             raise KubestowError(f"wake_after: must be a positive number of seconds, not {seconds!r}")
         self._wake_after = min(float(seconds), self._wake_after or inf)
 

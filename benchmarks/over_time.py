@@ -71,6 +71,7 @@ def with_strategy(scenario: Scenario, strategy: str) -> Scenario:
 def measure(trace: str, window: int) -> dict[str, Any]:
     jobs = sorted(job for job in jobs_of(trace) if job[1] > 0 and job[2] > 0)
     scenario = window_scenario(jobs[window * JOBS[trace] : (window + 1) * JOBS[trace]])
+    runs: dict[str, tuple[Scenario, str, dict[str, Any]]]
     runs = {name: (with_strategy(scenario, name), "greedy", {}) for name in GREEDY}
     runs |= {name: (scenario, "optimal", options) for name, options in OPTIMAL.items()}
     row: dict[str, Any] = {"nodes": len(scenario.snapshot.nodes)}

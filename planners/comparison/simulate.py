@@ -119,10 +119,8 @@ class OptimalScheduler:
         self, solved: SolvedRound, items: Mapping[str, QueuedPod], woken: Collection[str]
     ) -> dict[str, int]:
         """Number the cycles that kube-scheduler would spend on the woken and placed pods, in its order."""
-        cluster, bound = (
-            solved.cluster,
-            {each.pod for each in (*solved.plan.bindings, *solved.plan.nominations)},
-        )
+        cluster, plan = solved.cluster, solved.plan
+        bound = {each.pod for each in plan.bindings} | {each.pod for each in plan.nominations}
         keys = (key for i in cluster.pending if (key := cluster.pods[i].key) in woken or key in bound)
         units: dict[UnitName | str, int] = {}
         return {key: units.setdefault(self._groups.name(items[key].pod) or key, len(units)) for key in keys}

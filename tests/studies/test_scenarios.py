@@ -23,9 +23,9 @@ def pod(name, cpu, **spec):
     }
 
 
-def write_scenario(*events, objects=()):
+def write_scenario(*events, objects=(), **fields):
     cluster = {"nodes": [{"count": 2, "name": "n", "allocatable": {"cpu": "4"}}], "objects": objects}
-    Path("s.yaml").write_text(json.dumps({"duration": "60s", "cluster": cluster, "events": events}))
+    Path("s.yaml").write_text(json.dumps({"duration": "60s", "cluster": cluster, "events": events, **fields}))
     return "s.yaml"
 
 
@@ -188,7 +188,7 @@ def test_a_difference_that_decides_wins_is_not_shown_as_zero():
     )
     job = pod("p", "1")
     job["metadata"]["annotations"] = {"simulate.kubestow/runs-for-ns": str(20 * 10**9)}
-    source = {"scenario": write_scenario({"at": "10s", "add": [job]})}
+    source = {"scenario": write_scenario({"at": "10s", "add": [job]}, scheduler={"optimal": {"every": "5s"}})}
     studied = ks.Study(
         [source], schedulers=["greedy", {"name": "mine", "python": "first:schedule"}], workers=1
     ).run()
