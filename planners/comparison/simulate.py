@@ -119,10 +119,8 @@ class OptimalScheduler:
         self, solved: SolvedRound, items: Mapping[str, QueuedPod], woken: Collection[str]
     ) -> dict[str, int]:
         """Number the cycles that kube-scheduler would spend on the woken and placed pods, in its order."""
-        cluster, bound = (
-            solved.cluster,
-            {each.pod for each in (*solved.plan.bindings, *solved.plan.nominations)},
-        )
+        cluster, plan = solved.cluster, solved.plan
+        bound = {each.pod for each in plan.bindings} | {each.pod for each in plan.nominations}
         keys = (key for i in cluster.pending if (key := cluster.pods[i].key) in woken or key in bound)
         units: dict[UnitName | str, int] = {}
         return {key: units.setdefault(self._groups.name(items[key].pod) or key, len(units)) for key in keys}
@@ -193,11 +191,12 @@ class OptimalScheduler:
         else:
             solved = solve_round(snapshot, options, after=self._previous_round)
             self._previous_round = solved if self._warm else None
-            world.record.proven_rounds = (world.record.proven_rounds or 0) + (solved.plan.status == "OPTIMAL")
         if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
             collect_young()
         if solved.plan.stats.interrupted:
             raise KeyboardInterrupt  # it ends the run, not this round alone
+        if world.record.proven_rounds is not None:
+            world.record.proven_rounds += solved.plan.status == "OPTIMAL"
         return solved
 
     def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod], turns: Mapping[str, int]) -> bool:
