@@ -2,15 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..instances import catalogue, scenarios
-from ..instances.scenarios import loader
-from ..models.kubernetes.features import FeatureGates
-from .arguments import require_string
-from .clusters import release, with_release
-from .simulations import _notes_of
+from .simulations import read_scenario
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -31,11 +25,4 @@ def load_scenario(
         A table of pandas, Polars or Arrow, or a mapping from names to columns. It is read by the `jobs`
         events that name no `file`. If the scenario has no `jobs` event, it is replayed from the start.
     """
-    require_string("feature_gates", feature_gates)
-    path, gates = scenarios.locate(str(scenario)), FeatureGates.parse(feature_gates)
-    loaded = loader.load_scenario(path, catalogue.locate, gates, frame=table)
-    snapshot = loaded.snapshot
-    if kube_version is not None or scenario not in scenarios.NAMES:
-        snapshot = with_release(snapshot, None if kube_version is None else release(kube_version))
-    notes = _notes_of(replace(loaded, snapshot=snapshot))
-    return replace(loaded, snapshot=replace(snapshot, notes=tuple(notes)))
+    return read_scenario(str(scenario), kube_version, feature_gates, table=table)

@@ -136,12 +136,13 @@ def read_scenario(
     feature_gates: str,
     live: Target | None = None,
     watch: ProgressListener = ignore_progress,
+    table: object = None,
 ) -> Scenario:
     """Load a scenario with all notes in its snapshot. `live` names a cluster to use in place of its own."""
     require_string("feature_gates", feature_gates)
     cluster = None if live is None else lambda gates: live_snapshot(live, feature_gates=gates, listener=watch)
     loaded = load_scenario(
-        scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), cluster
+        scenarios.locate(name), catalogue.locate, FeatureGates.parse(feature_gates), cluster, frame=table
     )
     snapshot = loaded.snapshot
     if kube_version is not None or live or name not in scenarios.NAMES:

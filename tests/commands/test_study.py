@@ -22,7 +22,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.models.inputs.study_file import StudyFile
 from kubestow.models.results.study import Study
 from kubestow.reports.studies.summary import CSV_COLUMNS, conclusion
-from kubestow.solver.api import solve_both
+from kubestow.solver.api import solve_both, solve_both_rounds
 from kubestow.solver.options import SolveOptions
 from kubestow.studies.batch import Tabulated
 from kubestow.studies.plan import plan_of
@@ -114,7 +114,7 @@ def test_worker_loads_solver_before_timing_instance(monkeypatch):
         raise KubestowError("enough is known")
 
     monkeypatch.setattr("kubestow.studies.solving.load_solver", lambda: calls.append("loaded"))
-    monkeypatch.setattr("kubestow.studies.solving.solve_both", solve_both)
+    monkeypatch.setattr("kubestow.studies.solving.solve_both_rounds", solve_both)
     optimal_run, _ = plan_of(StudyFile(instances=NAMES[:1]), "-")
     solve_run(Case(needs_greedy=True), optimal_run, lambda progress: None)
     assert calls == ["loaded", "solved"]
@@ -180,7 +180,7 @@ def test_study_of_only_unreadable_instances_exits_2(broken):
 
 @pytest.mark.slow
 def test_solver_error_or_bug_gives_error_row(rounds, monkeypatch):
-    real = solve_both
+    real = solve_both_rounds
 
     def solve(snapshot, options, **_):
         if snapshot.name == "round-1":
@@ -189,7 +189,7 @@ def test_solver_error_or_bug_gives_error_row(rounds, monkeypatch):
             raise ZeroDivisionError("by zero")
         return real(snapshot, options)
 
-    monkeypatch.setattr("kubestow.studies.solving.solve_both", solve)
+    monkeypatch.setattr("kubestow.studies.solving.solve_both_rounds", solve)
     result = study(rounds, SolveOptions(workers=1))
     assert [(row.status, row.error) for row in result.instances] == [
         ("ERROR", "round-1: is not solved"),
