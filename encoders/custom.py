@@ -42,9 +42,9 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
         return attributed(label, call)
 
     @wraps(family.encode)
-    def encode(ctx: Context) -> object:
+    def encode(ctx: Context) -> None:
         problem = _as_its_filter_sees(ctx.problem)
-        return family.encode(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
+        family.encode(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
 
     def couple_all(problem: Problem) -> list[Tie]:
         return [Tie(problem.classes, problem.victims)] if family.applies(problem) else []

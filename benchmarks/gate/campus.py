@@ -60,7 +60,7 @@ class _Campus:
         for name in ("lab", "models", "shop", "batch", "kube-system"):
             self.add("v1", "Namespace", name)
         for name, (value, guard) in CLASSES.items():
-            extra = {"allowDisruptionByPriorityGreaterThanOrEqual": guard} if guard else {}
+            extra: Record = {"allowDisruptionByPriorityGreaterThanOrEqual": guard} if guard else {}
             self.add("scheduling.k8s.io/v1", "PriorityClass", name, value=value, **extra)
         self.add(
             "resource.k8s.io/v1",
