@@ -162,6 +162,8 @@ def _run_loaded(
     against_install, against_scheduler = cli_options["against"], cli_options.get("against_scheduler")
     only, timeout = cli_options["only"], cli_options.get("timeout_override")
     known = load_known(suite.known_file)
+    if scheduler and suite.scheduler and not scheduler.repeats:
+        scheduler = replace(scheduler, repeats=suite.scheduler.repeats)  # as many runs as are recorded
     scheduler = scheduler or scheduler_in(suite, timeout)
     schedulers = [*filter(None, [scheduler]), *named_schedulers(suite, timeout)]
     # Without a scheduler of its own, `--against-scheduler` refers to the only one in the list.

@@ -133,6 +133,15 @@ def test_loss_in_eight_of_ten_runs_fails_even_if_the_first_two_are_good():
     assert len(Path("runs").read_text()) == 20
 
 
+def test_scheduler_on_the_command_line_is_repeated_like_the_recorded_one():
+    Path("mine.sh").write_text("cat mine.csv")
+    record(command="sh mine.sh", repeats=3)
+    place("aaabbbcc", "worse.csv")
+    Path("other.sh").write_text("echo >> runs; cat worse.csv")
+    assert "1 worse" in regress("check", ".", "--scheduler", "sh other.sh", code=1)
+    assert len(Path("runs").read_text()) == 3
+
+
 def test_loss_that_stays_in_doubt_is_reported_and_does_not_lower_the_record():
     Path("mine.sh").write_text("cat mine.csv")
     record(command="sh mine.sh", repeats=10)
