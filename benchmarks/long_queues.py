@@ -51,7 +51,7 @@ def _timed_run(scenario: Scenario, scheduler: Any = "greedy") -> tuple[dict[str,
     return run, time.process_time() - start
 
 
-def measure_trace(jobs: int, load: float, nodes: int = 64) -> dict[str, Any]:
+def measure_trace(jobs: int, load: float, nodes: int) -> dict[str, Any]:
     generator, now, rows = random.Random(0), 0.0, []
     mean_gpus = sum(size * gpus * weight for (size, gpus), weight in SHAPES.items()) / sum(SHAPES.values())
     rate = load * nodes * NODE_GPUS / (mean_gpus * MEAN_RUN_TIME)
@@ -74,7 +74,7 @@ LONG_QUEUES = register(
         description="""
 Jobs of 1 to 64 GPUs, a fifth of them gangs, arrive on 64 nodes of 8 GPUs under greedy, and run for two hours
 on average. At a load above 1, the queue grows with the trace.""",
-        cases=tuple({"jobs": jobs, "load": 1.1} for jobs in (10_000, 100_000)),
+        cases=tuple({"jobs": jobs, "load": 1.1, "nodes": 64} for jobs in (10_000, 100_000)),
         quick_cases=({"jobs": 40, "load": 2.0, "nodes": 8},),
         measure=measure_trace,
         columns=(

@@ -46,7 +46,7 @@ Examples:
   kubestow simulate rolling-update --scheduler both
   kubestow simulate zone-outage --log events.jsonl --metrics metrics.prom
   kubestow simulate zone-outage --feature-gates SchedulerQueueingHints=false
-  kubestow simulate trace.yaml --jobs jobs.csv --plot completion.svg
+  kubestow simulate trace.yaml --jobs results.csv --plot completion.svg
   kubestow simulate tomorrow.yaml --live
 
 \b

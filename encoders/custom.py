@@ -8,7 +8,7 @@ from itertools import chain
 from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
-from ..framework.index.real_names import overlay, with_real_names
+from ..framework.index.real_names import overlay
 from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import attributed
@@ -72,8 +72,8 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
 
 
 def _as_its_filter_sees(problem: Problem) -> Problem:
-    cluster = with_real_names(problem.cluster)
-    return problem if cluster is problem.cluster else overlay(problem, cluster=cluster)
+    cluster = problem.cluster
+    return overlay(problem, cluster=cluster.for_custom_plugins()) if cluster.snapshot.real_names else problem
 
 
 def _relations_on_shared_nodes(problem: Problem, carriers: Iterable[PodClass]) -> Iterator[Relation]:

@@ -44,7 +44,7 @@ from .podinfo import (
 )
 from .ports import host_ports
 from .queue_order import queue_key
-from .real_names import with_real_names
+from .real_names import overlay, with_real_names
 from .replicas import Replicas
 from .taints import TaintClasses
 
@@ -418,7 +418,7 @@ class Cluster:
 
     def for_custom_plugins(self) -> "Cluster":
         """Return the cluster that users' plugins read; a simulation's differs from its index."""
-        return with_real_names(self)
+        return overlay(self, pods=_pods_with_real_names(self)) if self.snapshot.real_names else self
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:
         """Return the cached value of a key, calling `make()` on first use.
@@ -539,3 +539,8 @@ def _count_class_members(cluster: Cluster) -> CountClassMembers:
 @cached(Dependency.STRUCTURE | Dependency.SNAPSHOT, key=lambda _cluster, key, _make: key)
 def _plugin_value(cluster: Cluster, key: Hashable, make: Callable[[], object]) -> object:
     return make()
+
+
+@cached(Dependency.SNAPSHOT)
+def _pods_with_real_names(cluster: Cluster) -> tuple[PodInfo, ...]:
+    return with_real_names(cluster.pods, cluster.snapshot.real_names)

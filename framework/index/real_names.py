@@ -1,12 +1,9 @@
 """Show users' code the real name of each pod that a planner indexes under a temporary one."""
 
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from collections.abc import Iterable, Mapping
+from typing import Any, TypeVar, cast
 
-from .caches import Dependency, cached
-
-if TYPE_CHECKING:
-    from .cluster import Cluster
-    from .podinfo import PodInfo
+from .podinfo import PodInfo
 
 T = TypeVar("T")
 
@@ -24,17 +21,11 @@ def overlay(target: T, **attributes: object) -> T:
     return cast("T", _Overlay(target, attributes))
 
 
-def with_real_names(cluster: "Cluster") -> "Cluster":
-    """Return a view of a cluster whose `pods` have the names in `Snapshot.real_names`."""
-    return overlay(cluster, pods=_pods(cluster)) if cluster.snapshot.real_names else cluster
+def with_real_names(pods: Iterable[PodInfo], names: Mapping[str, str]) -> tuple[PodInfo, ...]:
+    """Return some pods, with a view in place of each whose key is in `names`."""
+    return tuple(_renamed(info, names[info.key]) if info.key in names else info for info in pods)
 
 
-@cached(Dependency.SNAPSHOT)
-def _pods(cluster: "Cluster") -> tuple["PodInfo", ...]:
-    names = cluster.snapshot.real_names
-    return tuple(_renamed(info, names[info.key]) if info.key in names else info for info in cluster.pods)
-
-
-def _renamed(info: "PodInfo", name: str) -> "PodInfo":
+def _renamed(info: PodInfo, name: str) -> PodInfo:
     pod = info.pod.model_copy(update={"metadata": info.pod.metadata.model_copy(update={"name": name})})
     return overlay(info, pod=pod, key=f"{info.namespace}/{name}")

@@ -60,6 +60,10 @@ def folder(tmp_path_factory):
     (folder / "tomorrow.yaml").write_text(
         "{duration: 1m, events: [{at: 30s, scale: Job shop/none, replicas: 0}]}"
     )
+    (folder / "jobs.csv").write_text("arrival,duration,cpu\n0,60,100m\n10,60,100m\n")
+    (folder / "trace.yaml").write_text(
+        "{cluster: {nodes: [{count: 1, allocatable: {cpu: '1'}}]}, events: [{at: 0s, jobs: {file: jobs.csv}}]}"
+    )
     (folder / "cases.jsonl").write_text(CASE + "\n")
     (folder / "script.yaml").write_text(SCRIPT)
     # Add UIDs to the objects, as in a real cluster dump.
