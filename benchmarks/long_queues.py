@@ -106,7 +106,7 @@ def first_in_first_out(snapshot: Snapshot) -> Any:
     return view.placements
 
 
-def measure_wait(scheduler: str, repetitions: int = 20) -> dict[str, Any]:
+def measure_wait(scheduler: str, repetitions: int) -> dict[str, Any]:
     row: dict[str, Any] = {}
     for name, seconds in WAITS.items():
         scenario = scenario_of(4, [(0, seconds, 1, 4), (10, 60, 4, 8), (20, 60, 4, 8), (30, 60, 1, 4)])
@@ -124,7 +124,7 @@ LONG_WAITS = register(
         description="""
 Two gangs wait for a job that runs for a minute or a year, and a small job arrives behind them. FIFO is a
 Python scheduler. The time is the shortest of 20 runs.""",
-        cases=tuple({"scheduler": name} for name in ("greedy", "optimal", "FIFO")),
+        cases=tuple({"scheduler": name, "repetitions": 20} for name in ("greedy", "optimal", "FIFO")),
         quick_cases=({"scheduler": "FIFO", "repetitions": 1},),
         measure=measure_wait,
         columns=(
