@@ -62,7 +62,7 @@ def folder(tmp_path_factory):
     )
     (folder / "jobs.csv").write_text("arrival,duration,cpu\n0,60,100m\n10,60,100m\n")
     (folder / "trace.yaml").write_text(
-        "{cluster: {nodes: [{count: 1, allocatable: {cpu: '1'}}]}, events: [{at: 0s, jobs: {file: jobs.csv}}]}"
+        "cluster: {nodes: [{count: 1, allocatable: {cpu: '1'}}]}\nevents: [{at: 0s, jobs: {file: jobs.csv}}]"
     )
     (folder / "cases.jsonl").write_text(CASE + "\n")
     (folder / "script.yaml").write_text(SCRIPT)
