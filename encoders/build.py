@@ -33,7 +33,7 @@ from .problem import PodClass, Problem, by_node
 from .victim_classes import moving_classes, preemptible_classes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable
+    from collections.abc import Callable, Hashable, Iterator
 
     from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
@@ -64,6 +64,8 @@ def build_problem(
     pods_by_key: dict[Hashable, list[int]] = {}
     for i in with_checkpoints(cluster.pending, 1):
         pods_by_key.setdefault(class_key(i), []).append(i)
+    if devices is not None and mobility is None:
+        pods_by_key = dict(_with_claim_leaders(devices, pods_by_key))
     static_masks = {
         key: framework_for(cluster, pods[0]).static_mask(pods[0])
         for key, pods in with_checkpoints(pods_by_key.items())
@@ -93,6 +95,26 @@ def build_problem(
     problem = problem.with_classes(classes)
     _validate_custom_constraints(problem)
     return problem
+
+
+def _with_claim_leaders(
+    devices: DeviceProblem, pods_by_key: dict[Hashable, list[int]]
+) -> Iterator[tuple[Hashable, list[int]]]:
+    """Fill `claim_leaders`, and give each a class of its own, to which a search can charge the share."""
+    has_shared_devices = any(kind.shared for kind in devices.kinds)
+    claim_of = {
+        frozenset(users): claim
+        for claim, users in (devices.common.items() if has_shared_devices else ())
+        if len(users) > 1 and claim not in devices.claims.allocations
+    }
+    for key, pods in pods_by_key.items():
+        claim = claim_of.get(frozenset(pods)) if claim_of else None
+        if claim is not None and len(devices.cluster.pods[pods[0]].pod.spec.resource_claims) == 1:
+            devices.claim_leaders[pods[0]] = claim
+            yield (key, claim), pods[:1]
+            yield key, pods[1:]
+        else:
+            yield key, pods
 
 
 def _validate_custom_constraints(problem: Problem) -> None:

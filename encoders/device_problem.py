@@ -97,6 +97,8 @@ class DeviceProblem:
         Pending pod -> its private claims, in the pod's order.
     common : dict
         The key of a common claim -> the pending pods that use it and whose profile has the device filter.
+    claim_leaders : dict
+        If all users of a new common claim are equivalent: the first of them, its *leader* -> the claim's key.
     blocked : set
         Pending pods that wait for claims that do not exist.
     distinct_devices : bool
@@ -111,6 +113,7 @@ class DeviceProblem:
     movable: Container[int] | None = None
     private_claims: dict[int, tuple[str, ...]] = field(default_factory=dict)
     common: dict[str, list[int]] = field(default_factory=dict)
+    claim_leaders: dict[int, str] = field(default_factory=dict)
     blocked: set[int] = field(default_factory=set)
     distinct_devices: bool = False
     ignores_identity: bool = False

@@ -20,7 +20,7 @@ Any change to a row or its name needs a new number.
 FIRST_NODE_RELAXATION: Final = 3
 """The relaxation that has one knapsack for each node."""
 
-NODE_RELAXATION: Final = 4
+NODES_WITH_QUOTAS: Final = 4
 """Version 3 with quotas, pod affinity, and evictions on shared devices."""
 
 POOLS_WITH_GROUPS: Final = 5
@@ -29,13 +29,12 @@ POOLS_WITH_GROUPS: Final = 5
 NODE_CHOICE: Final = 6
 """The relaxation of the planners: which nodes are used or bought, and which pods move."""
 
-VERIFIABLE_RELAXATIONS: Final = (
-    1,
-    POOL_RELAXATION_VERSION,
-    FIRST_NODE_RELAXATION,
-    NODE_RELAXATION,
-    POOLS_WITH_GROUPS,
-)
+NODE_RELAXATION: Final = 7
+"""Version 4 with each shared device as a bin."""
+
+NODE_RELAXATIONS: Final = (FIRST_NODE_RELAXATION, NODES_WITH_QUOTAS, NODE_RELAXATION)
+
+VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, POOLS_WITH_GROUPS, *NODE_RELAXATIONS)
 """The versions of a round's plan. In version 1, every victim needs a preemptor of higher priority."""
 
 

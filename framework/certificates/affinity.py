@@ -7,6 +7,8 @@ runs there, a pending one must be placed there. For each such domain, named by o
 
 If the domains are single nodes and only one class matches, a node's knapsack enforces the rule exactly: it
 offers the carriers only in *bundles* with one matching pod.
+
+Pods that use one claim need its leader on their node (`cards`), in the row `affinity[POD,claim,node=N]`.
 """
 
 from __future__ import annotations
@@ -65,6 +67,12 @@ def affinities_of(model: NodeModel) -> Iterator[Affinity]:
             is_satisfied = shares_domain(domain, model.initial_nodes[running]) | can_be_first
             name = f"{cluster.pods[model.classes[carriers[0]][0]].key},term={number}"
             yield Affinity(name, carriers, classes, domain, is_satisfied)
+    nodes = np.arange(cluster.n_nodes)
+    for cls, (pod, *_) in enumerate(model.classes):
+        if (leader := model.cards.leader_of.get(pod, pod)) != pod:
+            yield Affinity(
+                f"{cluster.pods[pod].key},claim", [cls], [model.class_of[leader]], nodes, nodes < 0
+            )
 
 
 def bundled_affinities(model: NodeModel, affinities: Sequence[Affinity]) -> list[Affinity]:
@@ -87,8 +95,11 @@ def bundled_affinities(model: NodeModel, affinities: Sequence[Affinity]) -> list
 
 def with_bundles(
     items: Items, capacity: Ints, rules: Callable[[], ConditionalLimits], pairs: Sequence[tuple[int, int]]
-) -> tuple[Items, Callable[[], ConditionalLimits]]:
-    """Replace the first item of each pair (carrier, match) by its bundles; drop the items without profit."""
+) -> tuple[Items, Callable[[], ConditionalLimits], Ints]:
+    """Replace the first item of each pair (carrier, match) by its bundles; drop the items without profit.
+
+    Also return the old positions of each new item's carrier and match, which are equal for a single pod.
+    """
     carriers, matches = map(list, zip(*pairs, strict=True))
     singles = np.delete(np.arange(len(items.profit)), carriers)
     # Each new item is `count` copies of the item `first`, plus `extra` copies of the item `second`.
@@ -111,6 +122,5 @@ def with_bundles(
             np.concatenate((old.spare, np.ones(len(pairs), np.int64), items.copies[matches])),
         )
 
-    return Items(
-        profit[useful], demand[useful], np.where(extra, 1, items.copies[first])[useful]
-    ), combined_rules
+    new_items = Items(profit[useful], demand[useful], np.where(extra, 1, items.copies[first])[useful])
+    return new_items, combined_rules, np.array([first[useful], second[useful]])

@@ -140,13 +140,8 @@ def _volumes(cluster: Cluster, state: State) -> Iterator[Dimension]:
             yield Dimension(f"volumes:{driver}", free, amount)
 
 
-def _requests(
-    cluster: Cluster, index: DeviceIndex, claims: ClaimState
-) -> Iterator[tuple[int, list[Alternative]]]:
-    """Yield (pod, alternatives) for each device request of a pending pod that asks for a fixed number.
-
-    Only unallocated ResourceClaims that a single pod uses are considered.
-    """
+def users_of_claims(cluster: Cluster, index: DeviceIndex) -> dict[str, list[int]]:
+    """Return the pending pods that use each ResourceClaim."""
     users = defaultdict(list)
     for i in cluster.pending:
         try:
@@ -155,7 +150,17 @@ def _requests(
                     users[claim.key].append(i)
         except UnusableClaimError:
             continue
-    for key, (pod, *others) in users.items():
+    return users
+
+
+def _requests(
+    cluster: Cluster, index: DeviceIndex, claims: ClaimState
+) -> Iterator[tuple[int, list[Alternative]]]:
+    """Yield (pod, alternatives) for each device request of a pending pod that asks for a fixed number.
+
+    Only unallocated ResourceClaims that a single pod uses are considered.
+    """
+    for key, (pod, *others) in users_of_claims(cluster, index).items():
         if others or key in claims.allocations or not cluster.profile(pod).filters(names.DYNAMIC_RESOURCES):
             continue
         for request in index.spec(key).requests:

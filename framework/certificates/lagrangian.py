@@ -27,6 +27,8 @@ import numpy as np
 from ..planning.measures.weights import weights_of
 from ..rules.eviction_units import eviction_units
 from .affinity import Affinity, with_bundles
+from .card_knapsack import CardKnapsack
+from .cards import card_columns
 from .claims import InvalidCertificate
 from .gangs import GANG_ROW, gang_terms
 from .knapsack import ConditionalLimits, Items, Knapsack
@@ -40,6 +42,8 @@ if TYPE_CHECKING:
     from .ceilings import Ceiling
     from .model import EvictionWay, NodeModel
     from .placements import PlacementLimits
+
+NodeKnapsack = Knapsack | CardKnapsack
 
 # For example, `skew[default/web-0,spread=0,domain=zone-a]` belongs to the ceiling `default/web-0,spread=0`.
 _DOMAIN_ROW: Final = re.compile(
@@ -104,7 +108,7 @@ class Lagrangian:
         # Charge every eviction here. A victim that remains earns its cost back as profit.
         self.constant += sum(self._eviction_cost[placement_limits.victims].tolist())
 
-    def node_subproblems(self, bundled: Sequence[Affinity]) -> Iterator[Knapsack | int]:
+    def node_subproblems(self, bundled: Sequence[Affinity]) -> Iterator[NodeKnapsack | int]:
         """Yield each node's knapsack, or just its profit if no pending pod is profitable there."""
         model, placement_limits = self._model, self._placement_limits
         classes, profits, bundled = self._items(bundled)
@@ -124,7 +128,7 @@ class Lagrangian:
         victims = victims[np.argsort(model.initial_nodes[victims], kind="stable")]
         # The victims of node n are `victims[starts[n] : starts[n + 1]]`.
         starts = np.searchsorted(model.initial_nodes[victims], np.arange(model.cluster.n_nodes + 1))
-        for node, capacity in enumerate(placement_limits.capacity):
+        for node in range(model.cluster.n_nodes):
             new = np.flatnonzero(copies[node])
             running = victims[starts[node] : starts[node + 1]]
             if not len(new):  # all victims can stay
@@ -135,11 +139,32 @@ class Lagrangian:
             demand = model.amounts.take(pods, axis=0)
             items = Items(profit, demand, np.append(copies[node, new], np.ones_like(running)))
             rules: Callable[[], ConditionalLimits] = partial(placement_limits.rules, node, pods)
-            if pairs[node]:
-                items, rules = with_bundles(
-                    items, capacity, rules, np.searchsorted(new, pairs[node]).tolist()
-                )
-            yield Knapsack(items, capacity, rules) if len(items.profit) else 0
+            yield self._knapsack(
+                node, pods, items, rules, [np.searchsorted(new, p).tolist() for p in pairs[node]]
+            )
+
+    def _knapsack(
+        self,
+        node: int,
+        pods: Ints,
+        items: Items,
+        rules: Callable[[], ConditionalLimits],
+        pairs: Sequence[tuple[int, int]],
+    ) -> NodeKnapsack | int:
+        """Return the knapsack of a node's items, each of which stands for one of `pods`."""
+        cards, limits = self._model.cards, self._placement_limits
+        capacity, columns = limits.capacity[node], card_columns(cards, node, pods)
+        if pairs:
+            items, rules, (carrier, match) = with_bundles(items, capacity, rules, pairs)
+            columns = columns[
+                np.where(columns[carrier, 0] > 0, carrier, match)
+            ]  # only one pod's share counts
+        if not columns[:, 0].any():
+            return Knapsack(items, capacity, rules) if len(items.profit) else 0
+        on_node = cards.on_node(node, limits.is_victim)
+        return CardKnapsack(
+            items, capacity, rules, on_node, columns, self._model.n_resources, may_repeat=cards.may_repeat
+        )
 
     def _items(self, bundled: Sequence[Affinity]) -> tuple[Ints, Ints, Sequence[Affinity]]:
         """Return the classes that may be in a knapsack, their profits by node, and the affinities to bundle.

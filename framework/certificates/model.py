@@ -26,6 +26,7 @@ from ..rules.rights import is_held, preempts_in_round
 from ..rules.spread import hard_constraints, nodes_with_keys
 from ..rules.victim_levels import charged_level
 from .capacities import node_dimensions
+from .cards import Cards
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Mapping
@@ -65,6 +66,10 @@ class NodeModel:
         The running pods that some pending pod could preempt or, if they are terminating, wait for.
     free, amounts : int64[N, D], int64[P, D]
         Each node's free capacity, and each pod's demand or the amount that its eviction releases.
+    n_resources : int
+        The number of the first dimensions, which are pod slots and resources.
+    cards : Cards
+        The shared devices; none before version 7.
     gains : dict
         By maximised tier and then by class, the amount that placing one pod adds to the tier.
     evictions : dict
@@ -85,7 +90,13 @@ class NodeModel:
         dimensions = node_dimensions(cluster, self.evictable, version)
         self.free = np.stack([each.free for each in dimensions], axis=1)
         self.amounts = np.stack([each.amount for each in dimensions], axis=1)
-        self.classes = self._classes(masks)
+        keys = self._class_keys(masks)
+        self.cards = cards = Cards(cluster, keys.__getitem__ if version >= NODE_RELAXATION else None)
+        classes: dict[Hashable, list[int]] = defaultdict(list)
+        for pod, key in keys.items():
+            classes[key, cards.request_of.item(pod), cards.leader_of.get(pod)].append(pod)
+        self.classes = list(classes.values())
+        self.n_resources = sum(each.name in ("pods", *cluster.resources) for each in dimensions)
         self.class_of = {pod: cls for cls, pods in enumerate(self.classes) for pod in pods}
         self.sizes = np.array([len(pods) for pods in self.classes], dtype=np.int64)
         self.demand = self.amounts[[pods[0] for pods in self.classes]]
@@ -139,10 +150,10 @@ class NodeModel:
             result[ways].append(pod)
         return result
 
-    def _classes(self, masks: dict[int, Bools]) -> list[list[int]]:
-        """Group the pending pods that no constraint and no tier can tell apart."""
+    def _class_keys(self, masks: dict[int, Bools]) -> dict[int, Hashable]:
+        """Return equal keys for the pending pods that no tier, and no constraint but cards, tells apart."""
         cluster, weights = self.cluster, weights_of(self.cluster).of_pod
-        classes: dict[Hashable, list[int]] = defaultdict(list)
+        keys: dict[int, Hashable] = {}
         numbers: dict[bytes, int] = {}
         distinct = {id(mask): mask for mask in masks.values()}
         mask_numbers = {
@@ -156,9 +167,8 @@ class NodeModel:
                 pod in cluster.protected_pods,
                 group and group.index,
             )
-            key = (info.certificate_class, objective, self.amounts[pod].tobytes(), mask_numbers[id(mask)])
-            classes[key].append(pod)
-        return list(classes.values())
+            keys[pod] = info.certificate_class, objective, self.amounts[pod].tobytes(), mask_numbers[id(mask)]
+        return keys
 
     def _static_groups(self, masks: dict[int, Bools]) -> list[tuple[list[int], Bools]]:
         groups: dict[tuple[int, int, int], tuple[list[int], Bools]] = {}

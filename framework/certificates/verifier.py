@@ -1,4 +1,4 @@
-"""Verify a certificate of version 3 or 4, which relaxes a round to one knapsack problem for each node.
+"""Verify a certificate of version 3, 4 or 7, which relaxes a round to one knapsack problem for each node.
 
 A certificate gives multipliers for named *rows*, which are linear inequalities that every plan satisfies.
 `Lagrangian` combines them with the tier's cost into an inequality that also holds for every plan:
@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
-from ...models.certificate import NODE_RELAXATION
+from ...models.certificate import NODE_RELAXATION, NODES_WITH_QUOTAS
 from ...models.checkpoints import checkpoint
 from ...models.memory import collection_paused
 from ..planning.measures.weights import weights_of
@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
     from .dimensions import Dimension
-    from .knapsack import Knapsack
+    from .lagrangian import NodeKnapsack
 
 MAX_DECIMALS: Final = 9
 MAX_WORK: Final = 200_000_000
@@ -60,9 +60,9 @@ class NodeVerifier:
         self.model = NodeModel(cluster, version)
         self.ceilings = ceilings_of(self.model)  # the limits of anti-affinity and topology spread
         self.affinities = list(affinities_of(self.model))
-        self.bundled = bundled_affinities(self.model, self.affinities) if version >= NODE_RELAXATION else []
+        self.bundled = bundled_affinities(self.model, self.affinities) if version >= NODES_WITH_QUOTAS else []
         self.placement_limits: PlacementLimits | None = None
-        self._stopped: dict[Hashable, tuple[list[Knapsack], int]] = {}
+        self._stopped: dict[Hashable, tuple[list[NodeKnapsack], int]] = {}
 
     def assuming(
         self, limits: Mapping[int, Ints], victims: Container[int], dimensions: Sequence[Dimension] = ()
@@ -133,7 +133,7 @@ class NodeVerifier:
         multipliers: Mapping[str, int],
         scale: int,
         spend: Callable[[int], None],
-    ) -> tuple[list[Knapsack], int]:
+    ) -> tuple[list[NodeKnapsack], int]:
         """Return the nodes' knapsacks, and the most total profit with which they prove a tier's bound."""
         assert tier.bound is not None
         lagrangian = self._lagrangian(tier, above, {**multipliers, tier.name: scale}, spend)
@@ -225,7 +225,7 @@ def _limited(spend: Callable[[int], None]) -> Callable[[int], None]:
     return count
 
 
-def _excess_profit(knapsacks: list[Knapsack], limit: int, spend: Callable[[int], None]) -> int:
+def _excess_profit(knapsacks: list[NodeKnapsack], limit: int, spend: Callable[[int], None]) -> int:
     """Try to prove that the knapsacks' total profit is at most `limit`; return the excess that remains.
 
     The `excess` is the amount by which the sum of their bounds is above `limit`. Each pass asks every

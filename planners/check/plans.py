@@ -20,7 +20,7 @@ from ...framework.planning.measures.preferences import nodes_in_use
 from ...framework.planning.measures.weights import placed_weight
 from ...framework.state.state import State
 from ...models import tiers
-from ...models.certificate import FIRST_NODE_RELAXATION, NODE_RELAXATION, VERIFIABLE_RELAXATIONS
+from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
@@ -139,7 +139,7 @@ def _check_bounds(cluster: Cluster, plan: Plan, prefer: str) -> Iterator[Finding
     verifiers: dict[int, Verifier | NodeVerifier] = {}
     if any(certifiable(cluster, tier) for tier in plan.tiers):
         for version in versions:
-            is_by_node = version in (FIRST_NODE_RELAXATION, NODE_RELAXATION)
+            is_by_node = version in NODE_RELAXATIONS
             verifiers[version] = NodeVerifier(cluster, version) if is_by_node else Verifier(cluster, version)
     for position, tier in enumerate(plan.tiers):
         claim = f"{tier.name} is {'at most' if tier.sense == 'max' else 'at least'} {tier.bound}"

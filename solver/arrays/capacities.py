@@ -169,13 +169,14 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
         yield _Dimension(free, [demand[c.index] for c in problem.classes], [0] * len(problem.victims))
 
 
-def device_requests(devices: DeviceProblem, cls: PodClass) -> tuple[list[Sequence[Alternative]], bool]:
-    """Return a class's countable device requests, and whether it has no others.
+def device_requests(
+    devices: DeviceProblem, cls: PodClass, keys: Sequence[str]
+) -> tuple[list[Sequence[Alternative]], bool]:
+    """Return a class's countable device requests in some claims, and whether it has no others.
 
     Each request is given as its alternatives. It is countable if it asks for a fixed number of devices,
-    without admin access, in a claim that no other pod uses.
+    without admin access.
     """
-    keys = devices.private_claims.get(cls.pod, ())
     requests = [request.alternatives for key in keys for request in devices.spec(key).requests]
     countable: list[Sequence[Alternative]] = [
         alternatives
@@ -201,7 +202,7 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
     demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
     shared_kinds = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in with_checkpoints(problem.classes_filtered_by(names.DYNAMIC_RESOURCES, problem.classes)):
-        requests, all_countable = device_requests(devices, cls)
+        requests, all_countable = device_requests(devices, cls, devices.private_claims.get(cls.pod, ()))
         if not all_countable:
             uncounted.add(cls.index)
         for alternatives in requests:

@@ -30,7 +30,7 @@ from ...framework.rules.affinity import (
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
     from numpy.typing import NDArray
 
@@ -140,6 +140,12 @@ def build_counters(problem: Problem, keys: TopologyKeys) -> list[DomainCounter]:
     """Return the counters of a round, in time linear in the matches of its selectors."""
     builder = _CounterBuilder(problem, keys)
     return [*builder.anti_affinity(), *builder.host_ports(), *builder.spread(), *builder.affinity()]
+
+
+def follower_counters(leaders: Mapping[int, int]) -> Iterator[DomainCounter]:
+    """Keep the pods that use one claim on the node of their leader; see `shares`."""
+    for followers, leader in leaders.items():
+        yield DomainCounter(Rule.AFFINITY, NODE_KEY, 0, [followers], [leader], _NO_NODES)
 
 
 class _Pods(NamedTuple):

@@ -19,6 +19,7 @@ from ..ordering.deferring import apply_with_retries
 from ..plans.apply import unallocated_claims
 from .counters import Rule
 from .model import OUT, Assignment
+from .shares import charged_claims
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -42,7 +43,7 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
     cards = np.zeros_like(nodes)
     for item in model.items_of(list(model.shares.requests)):
         assert problem.devices is not None
-        [claim] = problem.devices.private_claims[int(model.pods[item])]  # `shares` supports only one claim
+        [claim] = charged_claims(problem.devices, int(model.pods[item]))  # `shares` supports only one claim
         if nodes[item] != OUT and claim in plan.allocations:
             cards[item] = model.shares.cards_of(int(nodes[item]), plan.allocations[claim])
     return Assignment(nodes, cards)

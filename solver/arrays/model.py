@@ -20,7 +20,7 @@ from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
 from ...models.checkpoints import with_checkpoints
 from .capacities import capacities_of
-from .counters import DomainCounter, TopologyKeys, build_counters
+from .counters import DomainCounter, TopologyKeys, build_counters, follower_counters
 from .gangs import Gangs, build_gangs
 from .shares import Shares, build_shares, no_shares
 
@@ -170,7 +170,7 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
         node_masks=regions.masks,
         shares=shares,
         keys=keys,
-        counters=build_counters(problem, keys),
+        counters=[*build_counters(problem, keys), *follower_counters(shares.leaders)],
         gangs=build_gangs(problem, keys) if groups_and_shares else Gangs(),
         costs=costs,
     )

@@ -5,16 +5,19 @@ as a bin within its node. A class is supported if it requests a fixed share of a
 each of its nodes its selector matches exactly the cards. The device requests of other classes are checked
 only by the filters.
 
+If equivalent pending pods use one claim, their leader (`DeviceProblem.claim_leaders`) takes the share, and
+its *followers* need it on their node. Exchanging two of those pods brings any plan into that form.
+
 The relaxation also describes devices with several capacities, such as memory and cores, by one `capacity` at
 a time. A class may then select only some of the cards, and counts with its smallest share.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from math import lcm
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -25,7 +28,7 @@ from ...models.checkpoints import with_checkpoints
 from .capacities import capacities_of, device_requests
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...encoders.device_problem import DeviceKind, DeviceProblem
     from ...encoders.problem import Problem
@@ -36,6 +39,14 @@ if TYPE_CHECKING:
 # A pod's cards are the bits of one integer, and amounts must be exact as floats.
 _MAX_CARDS: Final = 32
 _MAX_AMOUNT: Final = 2**48
+
+
+class Holding(NamedTuple):
+    """The amount of a card that one claim has. It is free once all pods of some victim classes have left."""
+
+    card: int
+    amount: int
+    victims: tuple[int, ...]
 
 
 @dataclass(frozen=True)
@@ -49,12 +60,16 @@ class Shares:
     free : int64[N, G]
         The free capacity of each card.
     release : int64[V, G]
-        The capacity that evicting one pod of a victim class frees on each card of its node. It may be an
-        overestimate if several pods use one claim (see `_occupancy`).
+        The capacity that evicting one pod of a victim class frees on each card of its node. Pods that use one
+        claim each get an equal part of it, which is an overestimate unless all of them leave.
     amount_per_card, n_cards : int64[C]
         One pod uses `amount_per_card` on each of `n_cards` cards.
     requests : mapping
         The device request of each supported class.
+    holdings : sequence of Holding
+        The claims that evictions can release.
+    leaders : mapping
+        For each class of followers, the class of their leader.
     """
 
     cards: Mapping[int, list[Device]]
@@ -63,13 +78,15 @@ class Shares:
     amount_per_card: Ints
     n_cards: Ints
     requests: Mapping[int, Alternative]
+    holdings: Sequence[Holding] = ()
+    leaders: Mapping[int, int] = field(default_factory=dict)
 
     def allocation(
         self, problem: Problem, cls: int, pod: int, node: int, card_bits: int
     ) -> dict[str, Allocation]:
         """Return a pod's allocation on some cards of a node: bit k of `card_bits` selects its card k."""
         assert problem.devices is not None
-        request, [claim] = self.requests[cls], problem.devices.private_claims[pod]
+        request, [claim] = self.requests[cls], charged_claims(problem.devices, pod)
         devices = [device for bit, device in enumerate(self.cards[node]) if card_bits >> bit & 1]
         picks = [Pick(request, device, request.consumption(device)) for device in devices]
         return {claim: allocation_from_picks(claim, picks, problem.cluster.node_names[node])}
@@ -78,6 +95,13 @@ class Shares:
         """Return the cards of an allocation as bits."""
         used = {result.id for result in allocation.results}
         return sum(1 << bit for bit, device in enumerate(self.cards.get(node, ())) if device.id in used)
+
+
+def charged_claims(devices: DeviceProblem, pod: int) -> Sequence[str]:
+    """Return the claims whose devices count as a pending pod's own."""
+    return (
+        [devices.claim_leaders[pod]] if pod in devices.claim_leaders else devices.private_claims.get(pod, ())
+    )
 
 
 def build_shares(problem: Problem, capacity: str = "") -> Shares:
@@ -89,10 +113,16 @@ def build_shares(problem: Problem, capacity: str = "") -> Shares:
     requests = dict(_requests(problem, devices, cards, capacity)) if cards else {}
     if not requests:
         return no_shares(problem)
-    free, released = _occupancy(problem, devices, cards, capacity)
+    free, held = _occupancy(problem, devices, cards, capacity)
+    released: dict[tuple[int, int], Fraction | int] = {}
+    for (victims, card), amount in held.items():
+        part = _simplest(Fraction(amount, sum(problem.victims[victim].size for victim in victims)))
+        for victim in victims:
+            released[victim, card] = released.get((victim, card), 0) + part
     sizes = [size for _, size in requests.values()]
-    scale = lcm(*(amount.denominator for amount in (*free.values(), *released.values(), *sizes)))
-    if max(*free.values(), *released.values(), *sizes) * scale > _MAX_AMOUNT:
+    all_amounts = *free.values(), *held.values(), *released.values(), *sizes
+    scale = lcm(*(amount.denominator for amount in all_amounts))
+    if max(all_amounts) * scale > _MAX_AMOUNT:
         return no_shares(problem)
     width = max(map(len, cards.values()))
     shares = no_shares(problem, width)  # arrays of zeros, which are filled below
@@ -101,8 +131,19 @@ def build_shares(problem: Problem, capacity: str = "") -> Shares:
             table[position] = max(int(amount * scale), 0)
     for c, (request, size) in requests.items():
         shares.amount_per_card[c], shares.n_cards[c] = int(size * scale), request.count
-    class_requests = {c: request for c, (request, _) in requests.items()}
-    return Shares(cards, shares.free, shares.release, shares.amount_per_card, shares.n_cards, class_requests)
+    return replace(
+        shares,
+        cards=cards,
+        requests={c: request for c, (request, _) in requests.items()},
+        holdings=[Holding(card, int(amount * scale), victims) for (victims, card), amount in held.items()],
+        leaders={
+            follower.index: c
+            for c in requests
+            if (claim := devices.claim_leaders.get(problem.classes[c].pod))
+            for follower in problem.classes_among(devices.common[claim])
+            if follower.index != c
+        },
+    )
 
 
 def no_shares(problem: Problem, width: int = 0) -> Shares:
@@ -145,15 +186,16 @@ def _requests(
     sizes: dict[int, tuple[Ints, dict[Fraction | None, int]]] = {}
     # `capacities_of` describes the requests for exclusive, node-local devices. It lists a class as
     # `uncounted` if it may use other devices, such as cards, or if a request is not *plain*. A plain request
-    # asks for a fixed number of devices, without admin access, in a claim that no other pod uses. Of these
+    # asks for a fixed number of devices, without admin access, in one of the `charged_claims`. Of these
     # classes, only those whose requests are all plain can be supported.
     candidates = [problem.classes[c] for c in sorted(capacities_of(problem).uncounted)]
     for cls in problem.classes_filtered_by(names.DYNAMIC_RESOURCES, candidates):
-        requests, are_all_plain = device_requests(devices, cls)  # each request is a list of alternatives
+        claims = charged_claims(devices, cls.pod)
+        requests, are_all_plain = device_requests(devices, cls, claims)  # each is a list of alternatives
         has_single_request = len(requests) == 1 and len(requests[0]) == 1
-        if not are_all_plain or len(devices.private_claims[cls.pod]) != 1 or not has_single_request:
+        if not are_all_plain or len(claims) != 1 or not has_single_request:
             continue
-        [claim], [[request]] = devices.private_claims[cls.pod], requests
+        [claim], [[request]] = claims, requests
         spec = devices.spec(claim)
         numbers, known = sizes.setdefault(spec.number, (np.full(len(cls.mask), -1), {}))
         for node in with_checkpoints(np.flatnonzero(cls.mask & (numbers < 0)).tolist()):
@@ -188,14 +230,11 @@ def _share_size(
 
 def _occupancy(
     problem: Problem, devices: DeviceProblem, cards: Mapping[int, list[Device]], capacity: str
-) -> tuple[dict[tuple[int, int], Fraction | int], dict[tuple[int, int], Fraction | int]]:
-    """Return the free capacity by node and card, and the releases by victim class and card.
+) -> tuple[dict[tuple[int, int], Fraction | int], dict[tuple[tuple[int, ...], int], Fraction | int]]:
+    """Return the free capacity by node and card, and the held amounts by victim classes and card.
 
-    Both may be overestimates: a claim without a running consumer on the node counts as deallocated, and
-    a claim with several consumers counts as released when one of them is evicted.
-
-    A release is the sum over one pod's claims, not over the pods of its class: each claim is added once, and
-    all pods of a victim class have the same reserved claims.
+    A claim without a running consumer on the node counts as deallocated. All pods of a victim class have the
+    same reserved claims.
     """
     position, free = {}, {}
     for node, on_node in cards.items():
@@ -205,7 +244,7 @@ def _occupancy(
             )
             position[device.id], free[node, bit] = (node, bit), _simplest(total.value)
     victim_of, pods = problem.victim_of, problem.cluster.pods
-    released: dict[tuple[int, int], Fraction | int] = {}
+    held: dict[tuple[tuple[int, ...], int], Fraction | int] = {}
     for key, allocation in with_checkpoints(devices.claims.allocations.items()):
         for result in allocation.results:
             node, bit = position.get(result.id, (-1, -1))
@@ -217,11 +256,9 @@ def _occupancy(
                 amount = sum([_simplest(each) for name, each in result.consumed if capacity in ("", name)])
                 free[node, bit] -= amount
                 if all(i in victim_of for i in holders):
-                    # All holders must leave to free the share, so crediting any one of them is a relaxation.
-                    # `min` only makes the choice deterministic.
-                    slot = victim_of[min(holders)].index, bit
-                    released[slot] = released.get(slot, 0) + amount
-    return free, released
+                    slot = tuple(sorted({victim_of[i].index for i in holders})), bit
+                    held[slot] = held.get(slot, 0) + amount
+    return free, held
 
 
 def _simplest(amount: Fraction) -> Fraction | int:

@@ -26,6 +26,8 @@ from ...models.progress import BACKGROUND_WORK
 from ..work import is_metering
 from . import (
     assignment,
+    card_entries,
+    card_search,
     chains,
     counters,
     gang_placement,
@@ -78,7 +80,17 @@ _MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
         preference_moves,
         search,
     ),
-    relaxation: (master, node_rules, knapsack_items, knapsack_bounds, knapsack_search, knapsack, relaxation),
+    relaxation: (
+        master,
+        node_rules,
+        knapsack_items,
+        knapsack_bounds,
+        knapsack_search,
+        card_entries,
+        card_search,
+        knapsack,
+        relaxation,
+    ),
     **{loop: (sys.modules[loop.__module__],) for loop in INTERPRETED},
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.

@@ -7,6 +7,7 @@ is that of the empty node, on which every victim is evicted, minus the pattern's
 `knapsack_items` lists the items. `knapsack_bounds` merges the capacity dimensions into one *surrogate*
 dimension, in which each item has a `SIZE`, and bounds the profit. `knapsack_search` branches. If the
 search stops at its `work` limit, a bound takes the place of the optimum, so the result is valid either way.
+On a node with shared devices, `card_search` finds the pattern.
 
 `_price_pod` prices the simpler linear form, whose columns place single pods. `master_state` describes the
 arrays `m`, and defines *block* and *node rule*.
@@ -14,10 +15,19 @@ arrays `m`, and defines *block* and *node rule*.
 
 from __future__ import annotations
 
+import math
 from typing import Final
 
+from .card_search import search_cards
 from .knapsack_bounds import linear_bound, solve_lp, sort_by_efficiency
-from .knapsack_items import collect_items, drop_dominated, mark_constrained, round_capacity, sample_items
+from .knapsack_items import (
+    collect_items,
+    drop_dominated,
+    mark_constrained,
+    round_capacity,
+    sample_items,
+    sharing_variable,
+)
 from .knapsack_search import ROUNDING, branch_and_bound
 from .master import enter_column, price_on_all_types, random_below, update_block_cost, variable_price, wrap
 from .master_state import (
@@ -141,13 +151,50 @@ def _solve_knapsack(
     return profit, gap if gap > m.tolerance else 0.0
 
 
+def _has_shares(m: MasterArrays, n_items: int) -> bool:
+    """Whether a pending pod among the items needs a card."""
+    largest = 0.0
+    for item in range(n_items if m.card_free.shape[1] else 0):
+        largest = max(largest, m.share[sharing_variable(m, item)])
+    return largest > 0
+
+
+def _solve_with_cards(
+    m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, work: int, needs_bound: bool
+) -> tuple[float, float]:
+    """Like `_solve_knapsack`, which adds up the cards, and so gives only a bound here."""
+    bound = math.inf
+    if needs_bound:
+        profit, gap = _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
+        bound, m.scalars[BEST_LENGTH] = profit + gap, 0
+        if bound <= profit_to_beat:
+            return profit_to_beat, 0.0
+    else:
+        round_capacity(m, node_type, n_items)
+        solve_lp(m, n_items)
+    count = _keep_candidates(m, n_items, linear_bound(m, n_items)[0] - profit_to_beat)
+    sort_by_efficiency(m, count)
+    mark_constrained(m, node_type, count)
+    count = drop_dominated(m, node_type, count, work)
+    if not needs_bound:
+        count = sample_items(m, count, _SAMPLE_SIZE >> random_below(m, 2))
+    profit, card_bound = search_cards(m, node_type, count, profit_to_beat, work)
+    if card_bound == math.inf:
+        return _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
+    gap = min(bound, card_bound) - profit
+    return profit, gap if gap > m.tolerance else 0.0
+
+
 def _price_node(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -> None:
     """Add a node type's best pattern if it beats `block_cost`, and update `block_cost` and `block_gap`."""
     add_fixed_to_rules(m, node_type, 1)
     n_items, empty_cost = collect_items(m, node_type, needs_bound)
     known_profit = empty_cost - m.block_cost[node_type]  # of the cheapest known column
     m.scalars[BEST_LENGTH] = 0
-    profit, gap = _solve_knapsack(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
+    if _has_shares(m, n_items):
+        profit, gap = _solve_with_cards(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
+    else:
+        profit, gap = _solve_knapsack(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
     add_fixed_to_rules(m, node_type, -1)
     if profit > known_profit + ROUNDING * abs(known_profit):
         _add_best_pattern(m, node_type)

@@ -164,11 +164,22 @@ def mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
         add_item_to_rules(m, item, node_type, -m.items[item, COPIES])
 
 
+def sharing_variable(m: MasterArrays, item: int) -> int:
+    """Return the variable whose cards an item needs. In a bundle, only one pod's are counted."""
+    variable = m.items[item, VARIABLE]
+    is_supporter = m.items[item, BUNDLED] > 0 and m.share_count[variable] == 0
+    return int(m.supporter[variable] if is_supporter else variable)
+
+
 def _dominates(m: MasterArrays, other: int, item: int) -> bool:
     """Whether `other` can replace `item` in any pattern: no less profit, no more demand, no further rule."""
     if m.item_values[other, PROFIT] < m.item_values[item, PROFIT]:
         return False
-    no_larger = True
+    new, old = sharing_variable(m, other), sharing_variable(m, item)
+    # A victim has no `share`, since it cannot take the cards of another pod.
+    no_larger = m.share_count[new] == 0 or (
+        0 < m.share[new] <= m.share[old] and m.share_count[new] <= m.share_count[old]
+    )
     for d in range(m.demand.shape[1]):
         no_larger &= m.item_demand[other, d] <= m.item_demand[item, d]
     if not (no_larger and m.items[other, CONSTRAINED]):

@@ -117,7 +117,7 @@ def _can_take(m: MasterArrays, item: int) -> bool:
     return bool(m.items[item, TAKEN] < m.items[item, COPIES])
 
 
-def _take(m: MasterArrays, item: int, node_type: int, sign: int) -> bool:
+def take(m: MasterArrays, item: int, node_type: int, sign: int) -> bool:
     """Take one copy of an item (1) or put it back (-1); return whether the node rules hold."""
     m.items[item, TAKEN] += sign
     for d in range(m.demand.shape[1]):
@@ -154,21 +154,23 @@ def _prepare(m: MasterArrays, count: int) -> None:
     m.scalars[SEARCHES] += 1
 
 
+def append_pods(m: MasterArrays, item: int, length: int) -> int:
+    """Append one copy of an item to `current_pattern`; return the new length.
+
+    An item is one pod, or a bundle: some pods, and the *supporter* that their affinity needs on the node.
+    """
+    variable, n_bundled = m.items[item, VARIABLE], m.items[item, BUNDLED]
+    for k in range(n_bundled):
+        m.current_pattern[length + k] = variable
+    m.current_pattern[length + n_bundled] = m.supporter[variable] if n_bundled else variable
+    return int(length + n_bundled + 1)
+
+
 def _offer_pattern(m: MasterArrays, node_type: int, depth: int, profit: float, best_profit: float) -> float:
     """Give the pattern on the stack a preemptor, and store it if it is the best; return the best profit."""
     length = 0
     for position in m.stack[:depth]:
-        item = m.order[position]
-        # An item is one pod, or a bundle: some pods, and the *supporter* that their affinity needs on the
-        # node.
-        variable, is_bundle = m.items[item, VARIABLE], m.items[item, BUNDLED] > 0
-        n_pods = m.items[item, BUNDLED] if is_bundle else 1
-        for _ in range(n_pods):
-            m.current_pattern[length] = variable
-            length += 1
-        if is_bundle:
-            m.current_pattern[length] = m.supporter[variable]
-            length += 1
+        length = append_pods(m, m.order[position], length)
     priority = required_preemptor_priority(m, node_type, length)
     if priority != NO_PRIORITY:
         preemptor = best_preemptor(m, node_type, length, priority)
@@ -229,9 +231,9 @@ def branch_and_bound(
                 break
             new_code = code + m.items[item, CODE] if skip_dominated else 0
             new_profit = profit + m.item_values[item, PROFIT]
-            rules_hold = _take(m, item, node_type, 1)
+            rules_hold = take(m, item, node_type, 1)
             if not rules_hold or (skip_dominated and not _visit(m, new_code, position, new_profit)):
-                _take(m, item, node_type, -1)
+                take(m, item, node_type, -1)
                 position += 1
                 continue
             m.stack[depth] = position
@@ -253,7 +255,7 @@ def branch_and_bound(
         depth -= 1
         item = m.order[m.stack[depth]]
         position = m.stack[depth] + 1
-        _take(m, item, node_type, -1)
+        take(m, item, node_type, -1)
         if skip_dominated:
             code -= m.items[item, CODE]
         profit -= m.item_values[item, PROFIT]

@@ -66,7 +66,10 @@ def relaxed_shares(model: ArrayModel) -> list[Shares]:
     """Return the array model's cards or, if they omit some requests, the cards by each capacity."""
     problem = model.problem
     tables = [model.shares]
-    if model.is_round and not capacities_of(problem).uncounted <= model.shares.requests.keys():
+    if model.is_round and not capacities_of(problem).uncounted <= {
+        *model.shares.requests,
+        *model.shares.leaders,
+    }:
         tables = problem.memo(
             "shares", lambda: [build_shares(problem, name) for name in capacity_names(problem)]
         )

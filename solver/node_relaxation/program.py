@@ -34,6 +34,7 @@ from ..arrays.counters import CLUSTER_KEY
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..kernel.tables import Lists, group_by, lists_of
 from . import row_builder, topology_rows
+from .bins import Bins, build_bins
 from .row_builder import MAX_LIMIT, RowBuilder, RowLabel, cost_terms
 from .rules import count_pods
 
@@ -89,6 +90,8 @@ class Program:
     rule_limit: Ints  # the most matching pods on a node that has a carrier
     rule_key: Ints  # a rule does not apply to nodes without this topology key
     fixed_counts: Lists  # by node type: (rule, matching pods that run in every plan)
+
+    bins: Bins  # the shared devices
 
     # By tier, from position 1.
     unavoidable_cost: Ints  # of the pods that no plan places, which the tier's row omits
@@ -222,6 +225,7 @@ class _Packer:
             rule_limit=np.array([min(counter.limit, MAX_LIMIT) for counter in counters], dtype=np.int64),
             rule_key=np.array([counter.key for counter in counters], dtype=np.int64),
             fixed_counts=self._fixed_counts(type_of, n_types),
+            bins=build_bins(model, self._first_classes, n_variables, type_of, node_of_type),
             unavoidable_cost=unavoidable_cost,
             tier_granularity=_tier_granularity(model),
         )

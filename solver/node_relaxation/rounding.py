@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.checkpoints import with_checkpoints
+from ..arrays.card_packing import packed_cards
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import OUT, Assignment
 
@@ -239,6 +240,7 @@ def from_pairs(
     belong to lower tiers, and keep their nodes in `base`.
     """
     nodes, n_pending = base.nodes.copy(), len(program.classes)
+    is_decided = np.zeros(len(nodes), dtype=np.bool_)
     variables, pod_nodes = rows[np.lexsort((rows[:, 1], rows[:, 0]))].T  # by variable, and then by node
     first_pod = np.searchsorted(variables, np.arange(n_pending + 1))  # by pending variable
     for variable in np.flatnonzero(is_relevant).tolist():
@@ -247,6 +249,7 @@ def from_pairs(
             targets = _whole_gangs(targets, model.keys.domains[key][targets], model.class_size[classes[0]])
         items = model.items_of(classes)
         nodes[items] = np.append(targets, np.full(len(items), OUT))[: len(items)]  # padded with OUT
+        is_decided[items] = True
     # Evict the first pods of each victim class.
     evictions = np.bincount(
         variables[variables >= n_pending] - n_pending, minlength=len(model.problem.victims)
@@ -256,7 +259,7 @@ def from_pairs(
     rank_in_class = victims - model.first_item[victim_class]
     is_evicted = rank_in_class < evictions[victim_class - model.n_pod_classes]
     nodes[victims] = np.where(is_evicted, OUT, model.victim_node[victim_class])
-    return Assignment(nodes, np.zeros_like(base.cards))
+    return Assignment(nodes, packed_cards(model, nodes, is_decided))
 
 
 def _whole_gangs(nodes: Ints, domains: Ints, size: int) -> Ints:

@@ -141,7 +141,8 @@ class RowBuilder:
         model, demand = self.model, self.dimensions.demand[cls].tobytes()
         constraints = tuple(self.terms[cls]), tuple(self.rule_links[cls]), self.supporters.get(cls)
         preempts = model.problem.classes[cls].preempts
-        return self.mask_of_class[cls], model.costs.absence_cost[cls], preempts, demand, constraints
+        share = model.shares.amount_per_card.item(cls), model.shares.n_cards.item(cls)
+        return self.mask_of_class[cls], model.costs.absence_cost[cls], preempts, demand, share, constraints
 
     def node_types(self, keys: Iterable[int]) -> Ints:
         """Give interchangeable nodes the same number, if they are also in the same domains of some keys."""
@@ -154,7 +155,12 @@ class RowBuilder:
         # Other nodes are equal if they agree in capacity, domains and masks. Each node gets one row of
         # numbers and one of packed bits, whose bytes are its signature.
         numbers = np.column_stack(
-            (identity, self.dimensions.capacity, *(model.keys.domains[k] for k in keys))
+            (
+                identity,
+                self.dimensions.capacity,
+                np.sort(model.shares.free),
+                *(model.keys.domains[k] for k in keys),
+            )
         )
         flags = np.packbits(np.array([*self.mask_table.masks, *has_rule_key], dtype=np.bool_), axis=0).T
         types: dict[bytes, int] = {}

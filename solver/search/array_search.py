@@ -21,8 +21,8 @@ from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models import tiers
 from ...models.search_methods import LOCAL_SEARCH
 from ..arrays.decoding import assignment_of, decode
-from ..arrays.held_rights import within_rights
 from ..arrays.model import OUT, ArrayModel
+from ..arrays.restrictions import for_local_search
 from ..arrays.round_model import array_model
 from ..deadline import Deadline, monotonic, uninterrupted
 from ..kernel import relaxation as relaxation_kernel
@@ -72,7 +72,7 @@ def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline
     if kernel is None:
         return None
     model = array_model(problem)
-    return None if model is None else LocalSearch(within_rights(model), kernel, options.seed)
+    return None if model is None else LocalSearch(for_local_search(model), kernel, options.seed)
 
 
 def new_relaxation(

@@ -1,0 +1,171 @@
+"""Branch and bound for the knapsack of a node whose devices are shared, with each device as a bin.
+
+The search decides on the entries of `card_entries` in order, and follows the branch with the better bound
+first. It enforces what their table omits: all node dimensions, the node rules, and each item's copies. It
+ignores the rule that a victim needs a preemptor. `master_state` describes the arrays `m`.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import Final
+
+from .card_entries import bound_each_card, fill_card_table, list_entries, n_parts, set_card_capacities
+from .knapsack_search import ROUNDING, append_pods, take
+from .master_state import (
+    BEST_LENGTH,
+    CAPACITY,
+    CARD_FREE,
+    COPIES,
+    ENTRY_AMOUNT,
+    ENTRY_CARD,
+    ENTRY_ITEM,
+    ENTRY_OTHER_BOUND,
+    ENTRY_PREVIOUS,
+    ENTRY_PROFIT,
+    ENTRY_SKIP,
+    ENTRY_TAKEN,
+    FREE,
+    PARTS,
+    PROFIT,
+    SHORTAGES,
+    TAKEN,
+    WORK,
+    MasterArrays,
+)
+from .search_state import NONE
+
+_WORK_PER_BRANCH: Final = 4
+# The most tables of one search. The first has no node dimension, and each other the one that ran out most.
+_TABLES: Final = 3
+# A longer search would only try equivalent pods on other cards.
+_MAX_WORK: Final = 700_000
+
+
+def _change(m: MasterArrays, entry: int, node_type: int, sign: int) -> bool:
+    """Take an entry (1) or put it back (-1); return whether the pattern is valid.
+
+    A pod enters the node with its last part.
+    """
+    item, card = m.entries[entry, ENTRY_ITEM], m.entries[entry, ENTRY_CARD]
+    m.by_card[CARD_FREE, card] -= sign * m.entry_values[entry, ENTRY_AMOUNT]
+    if item == NONE:
+        return True
+    m.items[item, PARTS] += sign
+    if m.items[item, PARTS] // n_parts(m, item) == m.items[item, TAKEN]:
+        return True
+    is_valid = take(m, item, node_type, sign)
+    for d in range(m.demand.shape[1]):
+        if m.by_dimension[FREE, d] < 0:
+            m.by_dimension[SHORTAGES, d] += 1
+            is_valid = False
+    return is_valid
+
+
+def _bound_from(m: MasterArrays, entry: int, dimension: int, width: int, unit: float) -> float:
+    level = int(m.by_card[CARD_FREE, m.entries[entry, ENTRY_CARD]] / m.card_unit)
+    free = 0 if dimension == NONE else int(m.by_dimension[FREE, dimension] / unit)
+    return float(m.profit_table[(entry * m.card_profit.shape[1] + level) * width + free])
+
+
+def _bound_if_taken(m: MasterArrays, entry: int, dimension: int, width: int, unit: float) -> float:
+    """Bound the profit of an entry and the later ones, without testing what the table omits."""
+    item, card = m.entries[entry, ENTRY_ITEM], m.entries[entry, ENTRY_CARD]
+    card_free = m.by_card[CARD_FREE, card] - m.entry_values[entry, ENTRY_AMOUNT]
+    free = 0 if dimension == NONE else int(m.by_dimension[FREE, dimension] / unit)
+    if item != NONE and dimension != NONE:
+        free -= int(m.item_demand[item, dimension] / unit) // n_parts(m, item)
+    if card_free < 0 or free < 0 or (item != NONE and m.items[item, TAKEN] == m.items[item, COPIES]):
+        return -math.inf
+    if m.entries[entry + 1, ENTRY_CARD] != card:
+        card_free = m.by_card[CARD_FREE, m.entries[entry + 1, ENTRY_CARD]]
+    row = (entry + 1) * m.card_profit.shape[1] + int(card_free / m.card_unit)
+    return float(m.entry_values[entry, ENTRY_PROFIT] + m.profit_table[row * width + free])
+
+
+def _offer(m: MasterArrays, count: int, best_profit: float) -> float:
+    """Store the pattern of the pods that have all their parts, if it is the best; return the best profit."""
+    profit = 0.0
+    for item in m.order[:count]:
+        profit += m.items[item, TAKEN] * m.item_values[item, PROFIT]
+    m.scalars[WORK] += count // 4
+    if profit <= best_profit * (1 + ROUNDING):
+        return best_profit
+    length = 0
+    for item in m.order[:count]:
+        for _ in range(m.items[item, TAKEN]):
+            length = append_pods(m, item, length)
+    for k in range(length):
+        m.best_pattern[k] = m.current_pattern[k]
+    m.scalars[BEST_LENGTH] = length
+    return profit
+
+
+def _search(
+    m: MasterArrays, node_type: int, count: int, n_entries: int, dimension: int, best_profit: float, work: int
+) -> tuple[float, float]:
+    """Search with the table of one dimension; return the best profit and a bound."""
+    width, unit = fill_card_table(m, n_entries, dimension)
+    max_work = m.scalars[WORK] + work + 2 * _WORK_PER_BRANCH * n_entries
+    # `last` is the latest decision, and `entry` the next, or NONE to backtrack.
+    entry, last, profit, unexplored = 0, NONE, 0.0, 0.0
+    while entry != NONE or last != NONE:
+        m.scalars[WORK] += _WORK_PER_BRANCH
+        if entry == n_entries:
+            best_profit, entry = _offer(m, count, best_profit), NONE
+            continue
+        if entry != NONE:
+            if_taken = profit + _bound_if_taken(m, entry, dimension, width, unit)
+            if_declined = profit + _bound_from(m, m.entries[entry, ENTRY_SKIP], dimension, width, unit)
+            takes, bound = if_taken >= if_declined, max(if_taken, if_declined)
+            other_bound = min(if_taken, if_declined)
+        else:
+            entry, last = last, m.entries[last, ENTRY_PREVIOUS]
+            takes = not m.entries[entry, ENTRY_TAKEN]
+            bound, other_bound = m.entry_values[entry, ENTRY_OTHER_BOUND], -math.inf
+            if not takes:
+                _change(m, entry, node_type, -1)
+                profit -= m.entry_values[entry, ENTRY_PROFIT]
+        if bound <= best_profit + m.tolerance or m.scalars[WORK] > max_work:
+            unexplored, entry = max(unexplored, bound), NONE
+            continue
+        if takes or other_bound > best_profit:  # otherwise there is nothing to undo or to try
+            m.entries[entry, ENTRY_PREVIOUS], m.entries[entry, ENTRY_TAKEN] = last, int(takes)
+            m.entry_values[entry, ENTRY_OTHER_BOUND], last = other_bound, entry
+        if takes:
+            profit += m.entry_values[entry, ENTRY_PROFIT]
+            entry = entry + 1 if _change(m, entry, node_type, 1) else NONE
+        else:
+            entry = m.entries[entry, ENTRY_SKIP]
+    return best_profit, max(best_profit, unexplored)
+
+
+def search_cards(
+    m: MasterArrays, node_type: int, count: int, best_profit: float, work: int
+) -> tuple[float, float]:
+    """Search the first `count` items of `order` for a pattern with more than `best_profit`.
+
+    The pattern is stored in `best_pattern`. Return the best profit and a bound, which is infinite if the node
+    has too many entries.
+    """
+    set_card_capacities(m, node_type)
+    bound = bound_each_card(m, node_type, count)
+    if 0 <= bound <= best_profit + m.tolerance:
+        return best_profit, best_profit
+    n_entries = list_entries(m, node_type, count, bound - best_profit)
+    if bound < 0 or n_entries >= len(m.entries):
+        return best_profit, math.inf
+    for d in range(m.demand.shape[1]):
+        m.by_dimension[FREE, d], m.by_dimension[SHORTAGES, d] = m.by_dimension[CAPACITY, d], 0
+    dimension, work = NONE, min(work, _MAX_WORK) // _TABLES
+    for _ in range(_TABLES):
+        best_profit, new_bound = _search(m, node_type, count, n_entries, dimension, best_profit, work)
+        bound = min(bound, new_bound)
+        dimension, max_shortages = NONE, 0.0
+        for d in range(m.demand.shape[1]):
+            if m.by_dimension[SHORTAGES, d] > max_shortages:
+                dimension, max_shortages = d, m.by_dimension[SHORTAGES, d]
+        if bound <= best_profit + m.tolerance or dimension == NONE:
+            break
+        m.by_dimension[SHORTAGES, dimension] = -math.inf
+    return best_profit, bound
