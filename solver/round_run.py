@@ -11,10 +11,8 @@ Only the messages of unscheduled pods are omitted if they would take too long.
 
 from __future__ import annotations
 
-import os
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import replace
-from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from ..framework.build import build_cluster
@@ -26,14 +24,12 @@ from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import FINISHING_PHASE, ignore_progress
 from ..models.search_methods import LOCAL_SEARCH
-from ..models.tiers import kind_of
-from . import predictions
 from .backends.interrupts import run_to_the_end
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
 from .engines.shared_round import SharedRound
-from .failures import collecting_errors, containing_errors, report
+from .failures import collecting_errors, containing_errors
 from .greedy_pace import GreedyPace
 from .ordering.pdb_order import compliant_victims_first
 from .plans.document import build_plan, with_bounds
@@ -41,9 +37,10 @@ from .plans.greedy_baseline import GreedyResult, greedy_outcome
 from .plans.nominations import with_roles
 from .plans.objective import end_state, evaluate_outcome
 from .plans.outcome import Outcome, SolvedRound
-from .plans.replay import ReplayFailure, replay, replay_moves
+from .plans.replay import ReplayFailure, replay
 from .record import progress_of
-from .round_timetable import RoundTimetable
+from .round_bounds import RoundBounds
+from .round_timetable import RoundEstimates, RoundTimetable
 from .spare_core import ExpectedEnd, SpareCoreTask
 from .timetable import SEARCH_STAGE
 from .warm import start_from
@@ -54,10 +51,9 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
+    from . import predictions
     from .options import ProgressCallback, SolveOptions
     from .plans.objective import ObjectiveVector
-    from .search.audit import Audit
-    from .search.final_bounds import BoundsSoFar, FinalBounds
     from .search.late_baseline import LateBaseline
     from .search.result import RoundResult
 
@@ -87,12 +83,6 @@ def _greedy_task(
     return with_unmet(round_.greedy()).plan
 
 
-def _bounds_beside_greedy(work: FinalBounds, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
-    """From a child process, work on the final bounds whenever greedy or the output leaves a core free."""
-    os.nice(_BACKGROUND_NICENESS)
-    work.run(deadline, send)
-
-
 #: The phase that builds the plan document, before the replay.
 PLAN_DOCUMENT_PHASE: Final = "building the plan: pods"
 #: The wait for greedy's process, as named in the progress line and in the note about a late run.
@@ -102,7 +92,6 @@ WAITING_PHASE: Final = "waiting for greedy"
 _LATE_BASELINE_PODS: Final = 1_000
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
-_BACKGROUND_NICENESS: Final = 10
 
 
 class RoundRun:
@@ -124,13 +113,14 @@ class RoundRun:
         cluster: Cluster | None = None,
         follow_up: Callable[[Cluster], predictions.Prediction | None] | None = None,
     ) -> None:
-        self._time = RoundTimetable(options, self._greedy_seconds, self._output_seconds)
+        self._time = RoundTimetable(
+            options, lambda: self._estimates.greedy_seconds(), lambda: self._estimates.output_seconds()
+        )
         self._after = after
         self._listener = listener
         self._loading_seconds = waited
         self._interrupted = False
         self._processes = ExitStack()
-        self._last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         snapshot = options.applied_to(snapshot)
         self._cluster = cluster or build_cluster(
             snapshot, listener, like=like if after is None else after.cluster
@@ -139,21 +129,22 @@ class RoundRun:
         self._time.follow_up = follow_up(self._cluster) if follow_up else None
         self._late_baseline: LateBaseline | None = None
         self.end_of_diagnosis = NEVER  # greedy alone has no time limit
-        self._n_evictions = 0  # in the best plan so far
-        self._decoding_seconds = 0.0
-        self._time.indexing_seconds = self._preparing_seconds = self._time.elapsed
+        self._time.indexing_seconds = self._time.elapsed
         self._time.end_stage("indexing")
         self._processes.callback(self._time.close)
         self.baseline = self._processes.enter_context(SpareCoreTask(self._run_greedy))
-        self.baseline.on_estimate = self._expect_greedy_until
-        self._end_of_greedy = self._time.start  # the latest estimate
+        self._bounds = self._processes.enter_context(closing(RoundBounds(self._cluster, self._time)))
+        self._estimates: RoundEstimates = RoundEstimates(self._cluster, self._time, self.baseline)
+        self.baseline.on_estimate = self._estimates.expect_greedy_until
 
     def __enter__(self) -> RoundRun:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.end_processes()
-        del self._late_baseline, self._time, self.baseline  # they refer back to this object
+        self.baseline.on_estimate = lambda _: None
+        # These refer back to this object.
+        del self._late_baseline, self._time, self.baseline, self._bounds, self._estimates
 
     def end_processes(self) -> None:
         """End the processes of greedy and of the final bounds."""
@@ -173,9 +164,8 @@ class RoundRun:
 
         prepare_cycles(cluster, len(cluster.pending))
         shared = SharedRound(cluster.snapshot, options, [cluster])
-        self.baseline.process = task = BackgroundTask(
-            _greedy_task, shared, self.end_of_diagnosis if needs_plan else None
-        )
+        task = BackgroundTask(_greedy_task, shared, self.end_of_diagnosis if needs_plan else None)
+        self.baseline.delegate_to(task)
         self._time.n_printed_plans = 2 if needs_plan else 1
         if not options.uses(LOCAL_SEARCH):  # the other methods start from greedy's plan
             return task
@@ -185,10 +175,11 @@ class RoundRun:
         with self._time.charging("classes"), collecting_errors(), containing_errors():
             if problem := problem_to_search_at_once(cluster, self._time.end, self._listener):
                 self._late_baseline = LateBaseline(problem, self.baseline, self._end_of_search)
-        self._preparing_seconds = self._time.elapsed
-        self._expect_greedy_until(self._end_of_greedy)
+        self._estimates.end_preparation(searches_at_once=self._late_baseline is not None)
         # Devices make the replay slow, which shows in the time for classes but not in that for indexing.
-        self.end_of_diagnosis = min(self.end_of_diagnosis, self._time.end.reserving(self._preparing_seconds))
+        self.end_of_diagnosis = min(
+            self.end_of_diagnosis, self._time.end.reserving(self._estimates.preparing_seconds)
+        )
         return task
 
     def _greedy(self) -> GreedyResult:
@@ -204,15 +195,6 @@ class RoundRun:
             listener = GreedyPace(self._listener, self.baseline.on_estimate)
             outcome, value = greedy_outcome(self._cluster, self._time.options.prefer, listener)
         return GreedyResult(outcome, value, self._time.elapsed)
-
-    def _expect_greedy_until(self, end: float) -> None:
-        """Record when greedy can end, and warn if the steps that always finish then exceed the limit."""
-        self._end_of_greedy, seconds = end, end - self._time.start
-        output_seconds = predictions.OUTPUT_BY_INDEXING.seconds(self._time.indexing_seconds)
-        if self.baseline.process is None or self._needs_greedy_plan:
-            self._time.expect_answer_after(max(seconds, self._preparing_seconds) + output_seconds)
-        else:  # the output need not wait for greedy's process
-            self._time.expect_answer_after(max(seconds, self._preparing_seconds + output_seconds))
 
     def greedy_from(self, task: BackgroundTask) -> SolvedRound:
         """Return the plan that greedy's process has built and replayed."""
@@ -242,10 +224,10 @@ class RoundRun:
         with collecting_errors() as errors:
             with self._time.charging(SEARCH_STAGE), self._time.under_work_limit():
                 result = self._search(progress, known)
-            if self.baseline.is_running and not result.interrupted:  # the plan most likely beats greedy's
-                solved = self._finished(result, explain, is_compared=False)
-            else:
+            if not self.baseline.is_running or result.interrupted:
                 solved = self._finished(self._with_greedy(result) or result, explain)
+            else:
+                solved = self._finished_beside_greedy(result, explain)
         if not self.baseline.is_running:
             greedy, value, _ = self._greedy()
             solved = replace(solved, baseline=(greedy, tuple(tier.value for tier in value.tiers)))
@@ -256,22 +238,32 @@ class RoundRun:
         notes = self._time.notes("greedy", "finishing and replaying the plan", self._greedy().seconds)
         return _with_notes(solved, notes)
 
-    def _finished(
-        self, result: RoundResult, explain: Explainer | None, *, is_compared: bool = True
-    ) -> SolvedRound:
-        """Run the stages after the search. Start again with greedy's outcome if that is better."""
+    def _finished(self, result: RoundResult, explain: Explainer | None) -> SolvedRound:
+        """Run the stages after the search."""
         seconds = self._time.elapsed
-        task, bounded_costs = self._start_final_bounds(result), result.valuation.costs
+        return self._output(self._improved(result), explain, seconds)[0]
+
+    def _finished_beside_greedy(self, result: RoundResult, explain: Explainer | None) -> SolvedRound:
+        """Run those stages while greedy runs, and again in the rare case that its outcome is better."""
+        seconds, result = self._time.elapsed, self._improved(result)
+        if not self.baseline.is_running and (better := self._with_greedy(result)):
+            return self._finished(better, explain)
+        solved, result = self._output(result, explain, seconds)
+        return self._finished(better, explain) if (better := self._with_greedy(result)) else solved
+
+    def _improved(self, result: RoundResult) -> RoundResult:
+        """Start the final bounds, and polish the plan meanwhile."""
+        self._bounds.start(result, beside_greedy=self.baseline.is_running)
         if result.best.admissible and self._time.options.uses(LOCAL_SEARCH):
             with self._time.under_work_limit():
                 result = self._polished(result)
         self._interrupted |= result.interrupted
-        if not (is_compared or self.baseline.is_running):
-            is_compared = True
-            if with_greedy := self._with_greedy(result):
-                if task is not None:
-                    task.close()
-                return self._finished(with_greedy, explain)
+        return result
+
+    def _output(
+        self, result: RoundResult, explain: Explainer | None, seconds: float
+    ) -> tuple[SolvedRound, RoundResult]:
+        """Return the plan of a search that took some `seconds`, and its result with the final bounds."""
         stats = Stats(
             variables=result.variables,
             constraints=result.constraints,
@@ -279,14 +271,13 @@ class RoundRun:
             admissible=result.best.admissible,
         )
         solved, valuation = self._build_and_replay(result.best, result.valuation, "optimal", stats)
-        plan, result = self._explained(solved, valuation, explain), replace(result, valuation=valuation)
-        result = self._with_final_bounds(result, task, is_current=bounded_costs == valuation.costs)
-        if not is_compared and (with_greedy := self._with_greedy(result)):
-            return self._finished(with_greedy, explain)
+        plan = self._explained(solved, valuation, explain)
+        result = self._bounds.finish(replace(result, valuation=valuation, interrupted=self._interrupted))
+        self._interrupted = result.interrupted
         plan = with_bounds(plan, valuation, result.bounds)
         progress = () if self._time.options.work_limit else progress_of(result.points, plan.tiers, seconds)
         stats = stats.model_copy(update={"progress": progress, "methods": result.methods})
-        return replace(solved, plan=plan.model_copy(update={"stats": stats}))
+        return replace(solved, plan=plan.model_copy(update={"stats": stats})), result
 
     def _explained(self, solved: SolvedRound, value: ObjectiveVector, explain: Explainer | None) -> Plan:
         """Run the caller's work on a replayed plan, deferring the first Ctrl-C."""
@@ -324,72 +315,6 @@ class RoundRun:
             return None
         plan = result_without_search(self._cluster, outcome, self._time.options.prefer)
         return replace(result, best=plan.best, valuation=plan.valuation)
-
-    @cached_property
-    def _audit(self) -> Audit:
-        from .search.audit import Audit
-
-        return Audit(self._cluster, self._time.options)
-
-    def _last_work(self, result: RoundResult) -> FinalBounds:
-        """Return the work on those of the search's bounds that apply to a result's outcome."""
-        from .search.final_bounds import FinalBounds
-        from .search.incumbent import Incumbent
-
-        incumbent = Incumbent.inheriting(self._cluster, result.best, result.valuation, result.bounds)
-        self._audit.seconds = min(self._audit.seconds, self._time.certifying_seconds)
-        return FinalBounds(self._cluster, incumbent, self._audit, self._time.options)
-
-    def _start_final_bounds(self, result: RoundResult) -> BackgroundTask | None:
-        from .search.final_bounds import FinalBounds
-
-        is_claimed = any(bound.proof == "solver only" for bound in result.bounds.values())
-        has_work = self._audit.relaxation is not None or (is_claimed and self._time.options.certifier)
-        if result.interrupted or not has_work or not self._time.overlaps:
-            return None
-        work = self._last_work(result)
-        deadline = self._time.end_of_bounds(result.valuation)
-        # Checks do not delay the answer beside the output, or if an open tier would take the time anyway.
-        is_open = any(result.bounds[tier.name].value != tier.value for tier in result.valuation.tiers)
-        free_seconds = deadline.remaining if is_open else self._time.output_seconds
-        self._audit.seconds = min(
-            self._audit.seconds + free_seconds, deadline.remaining, self._time.certifying_seconds
-        )
-        task = BackgroundTask(
-            _bounds_beside_greedy if self.baseline.is_running else FinalBounds.run, work, deadline
-        )
-        self._processes.callback(task.close)
-        return task
-
-    def _with_final_bounds(
-        self, result: RoundResult, task: BackgroundTask | None, *, is_current: bool
-    ) -> RoundResult:
-        """Verify a result's bounds, or take those of `task`. That `is_current` if it had the final values."""
-        end = self._time.end_of_waiting(result.valuation)
-
-        def take(answer: BoundsSoFar) -> None:
-            nonlocal result
-            bounds, notes, _ = answer
-            report(notes)
-            result = replace(result, bounds=bounds)
-
-        try:
-            answer = None
-            if task and not self._interrupted:
-                if answer := task.last_report(end):
-                    take(answer)
-                    *_, statistics = answer
-                    result = replace(result, methods=(*result.methods, statistics))
-                self._audit.seconds = min(self._audit.seconds, end.remaining)
-            if not (self._interrupted or (answer and is_current)):
-                work = self._last_work(result)
-                with self._time.under_work_limit():
-                    work.run(self._time.end_of_bounds(result.valuation), take)
-        except KeyboardInterrupt:
-            self._interrupted = True
-        if self._interrupted:
-            return replace(result, bounds=self._last_work(result).incumbent.bounds(), interrupted=True)
-        return result
 
     def _polished(self, result: RoundResult) -> RoundResult:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
@@ -440,7 +365,7 @@ class RoundRun:
                         listener=self._listener,
                         warm_start=start_from(self._after, cluster) if self._after else None,
                         baseline=self._late_baseline,
-                        audit=self._audit,
+                        audit=self._bounds.audit,
                     )
         except BaseException as error:
             if not is_interrupt(error):
@@ -454,51 +379,7 @@ class RoundRun:
         )
 
     def _end_of_search(self, value: ObjectiveVector | None = None, decoding_seconds: float = 0.0) -> Deadline:
-        """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
-        self._decoding_seconds = decoding_seconds
-        if value is not None:
-            self._n_evictions = sum(tier.value for tier in value.tiers if kind_of(tier.name) == "evicted")
-        end = self._time.end_of_search(self._audit.seconds, value)
-        if not self.baseline.is_running:
-            return end
-        # The plan should be complete when greedy's process ends, which may have output of its own.
-        greedy_end = self._end_of_greedy + (self._output_seconds() if self._needs_greedy_plan else 0)
-        return end.extended_by(max(greedy_end - self._time.end_of_bounds(value).at, 0))
-
-    @property
-    def _needs_greedy_plan(self) -> bool:
-        return self._time.n_printed_plans > 1
-
-    def _greedy_seconds(self) -> float:
-        return self._time.elapsed if self.baseline.is_running else self._greedy().seconds
-
-    def _output_seconds(self) -> float:
-        """Estimate the time for output, from greedy's plan or else from the time to prepare the search."""
-        if self._late_baseline is None and not self.baseline.is_running:
-            return self._greedy_output_seconds
-        n_entries = len(self._cluster.pending) + 2 * self._n_evictions  # an eviction has two steps
-        share = n_entries / max(len(self._cluster.pods), 1)
-        seconds = max(
-            predictions.OUTPUT_BY_CLASSES.seconds(self._preparing_seconds, share),
-            predictions.OUTPUT_BY_DECODING.seconds(self._decoding_seconds),
-        )
-        return predictions.OUTPUT_OF_BOTH_PLANS.seconds(seconds) if self._needs_greedy_plan else seconds
-
-    @cached_property
-    def _greedy_output_seconds(self) -> float:
-        """The time for the output of greedy's plan, as measured or else estimated."""
-        limit, greedy = self._time.options.time_limit, self._greedy()
-        if self._time.options.work_limit is not None or self._time.elapsed >= limit:
-            return 0.0
-        if self._last_output_seconds is not None:
-            return self._last_output_seconds
-        start = monotonic()
-        replay_moves(self._cluster, greedy.outcome.moves, greedy.outcome.allocations)
-        return (
-            self._time.indexing_seconds
-            + predictions.OUTPUT_BY_REPLAY.seconds(monotonic() - start)
-            + predictions.DIAGNOSIS.seconds(greedy.seconds)
-        )
+        return self._estimates.end_of_search(self._bounds.audit.seconds, value, decoding_seconds)
 
     def _build_and_replay(
         self,
@@ -531,5 +412,5 @@ class RoundRun:
                 cause = blamed(InternalError(str(error)))
                 raise (error if isinstance(cause, InternalError) else cause) from None
         self._interrupted |= interrupted
-        self._last_output_seconds = monotonic() - begin
+        self._estimates.last_output_seconds = monotonic() - begin
         return finished

@@ -5,20 +5,25 @@ from __future__ import annotations
 import sys
 from contextlib import contextmanager
 from dataclasses import replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from ..models.tiers import kind_of
 from . import predictions
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import has_spare_core
+from .plans.replay import replay_moves
 from .timetable import Timetable, preference_seconds
 from .work import is_metering, metering
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
 
+    from ..framework.index.cluster import Cluster
     from .options import SolveOptions
+    from .plans.greedy_baseline import GreedyResult
     from .plans.objective import ObjectiveVector
+    from .spare_core import SpareCoreTask
 
 # The largest shares of the time limit that the search for plans leaves: for output, and for each of polishing
 # and the caller's work on the plan.
@@ -133,3 +138,82 @@ class RoundTimetable(Timetable):
         if self.options.work_limit is not None:
             return NEVER
         return self.end.reserving(predictions.OUTPUT_BY_INDEXING.seconds(self.indexing_seconds))
+
+
+class RoundEstimates:
+    """The two estimates of a timetable, from the time of the earlier stages. It starts after indexing."""
+
+    def __init__(
+        self, cluster: Cluster, timetable: RoundTimetable, baseline: SpareCoreTask[GreedyResult]
+    ) -> None:
+        self._cluster, self._time, self._baseline = cluster, timetable, baseline
+        self.preparing_seconds = timetable.indexing_seconds
+        self.last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
+        self._searches_at_once = False
+        self._n_evictions = 0  # in the best plan so far
+        self._decoding_seconds = 0.0
+        self._end_of_greedy = timetable.start  # the latest estimate
+
+    def end_preparation(self, *, searches_at_once: bool) -> None:
+        """Record that the classes are built, and whether the search starts without greedy's plan."""
+        self.preparing_seconds, self._searches_at_once = self._time.elapsed, searches_at_once
+        self.expect_greedy_until(self._end_of_greedy)
+
+    def expect_greedy_until(self, end: float) -> None:
+        """Record when greedy can end, and warn if the steps that always finish then exceed the limit."""
+        self._end_of_greedy, seconds = end, end - self._time.start
+        output_seconds = predictions.OUTPUT_BY_INDEXING.seconds(self._time.indexing_seconds)
+        if self._baseline.process is None or self._needs_greedy_plan:
+            self._time.expect_answer_after(max(seconds, self.preparing_seconds) + output_seconds)
+        else:  # the output need not wait for greedy's process
+            self._time.expect_answer_after(max(seconds, self.preparing_seconds + output_seconds))
+
+    def end_of_search(
+        self, audit_seconds: float, value: ObjectiveVector | None, decoding_seconds: float
+    ) -> Deadline:
+        """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
+        self._decoding_seconds = decoding_seconds
+        if value is not None:
+            self._n_evictions = sum(tier.value for tier in value.tiers if kind_of(tier.name) == "evicted")
+        end = self._time.end_of_search(audit_seconds, value)
+        if not self._baseline.is_running:
+            return end
+        # The plan should be complete when greedy's process ends, which may have output of its own.
+        greedy_end = self._end_of_greedy + (self.output_seconds() if self._needs_greedy_plan else 0)
+        return end.extended_by(max(greedy_end - self._time.end_of_bounds(value).at, 0))
+
+    @property
+    def _needs_greedy_plan(self) -> bool:
+        return self._time.n_printed_plans > 1
+
+    def greedy_seconds(self) -> float:
+        """Return the time that greedy took, or has taken so far."""
+        return self._time.elapsed if self._baseline.is_running else self._baseline.result().seconds
+
+    def output_seconds(self) -> float:
+        """Estimate the time for output, from greedy's plan or else from the time to prepare the search."""
+        if not self._searches_at_once and not self._baseline.is_running:
+            return self._greedy_output_seconds
+        n_entries = len(self._cluster.pending) + 2 * self._n_evictions  # an eviction has two steps
+        share = n_entries / max(len(self._cluster.pods), 1)
+        seconds = max(
+            predictions.OUTPUT_BY_CLASSES.seconds(self.preparing_seconds, share),
+            predictions.OUTPUT_BY_DECODING.seconds(self._decoding_seconds),
+        )
+        return predictions.OUTPUT_OF_BOTH_PLANS.seconds(seconds) if self._needs_greedy_plan else seconds
+
+    @cached_property
+    def _greedy_output_seconds(self) -> float:
+        """The time for the output of greedy's plan, as measured or else estimated."""
+        limit, greedy = self._time.options.time_limit, self._baseline.result()
+        if self._time.options.work_limit is not None or self._time.elapsed >= limit:
+            return 0.0
+        if self.last_output_seconds is not None:
+            return self.last_output_seconds
+        start = monotonic()
+        replay_moves(self._cluster, greedy.outcome.moves, greedy.outcome.allocations)
+        return (
+            self._time.indexing_seconds
+            + predictions.OUTPUT_BY_REPLAY.seconds(monotonic() - start)
+            + predictions.DIAGNOSIS.seconds(greedy.seconds)
+        )

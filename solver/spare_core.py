@@ -54,7 +54,7 @@ class SpareCoreTask(Generic[T]):
     on_estimate : callable
         Receives the time in each `ExpectedEnd` that the process sends.
     process : BackgroundTask or None
-        The child process. A caller may start its own, which sends the result before any later message.
+        The child process.
     """
 
     def __init__(self, compute: Callable[[], T], *, forked: bool = False) -> None:
@@ -70,6 +70,10 @@ class SpareCoreTask(Generic[T]):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def delegate_to(self, process: BackgroundTask) -> None:
+        """Take the result from a caller's process, which must send it before any other result."""
+        self.process = process
 
     def close(self) -> None:
         """End the child process."""

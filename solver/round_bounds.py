@@ -1,0 +1,110 @@
+"""The last stage of a round's bounds (`search.final_bounds`), if possible in a process beside the output."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import replace
+from functools import cached_property
+from typing import TYPE_CHECKING, Final
+
+from .engines.engine import BackgroundTask
+from .failures import report
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from ..framework.index.cluster import Cluster
+    from .deadline import Deadline
+    from .round_timetable import RoundTimetable
+    from .search.audit import Audit
+    from .search.final_bounds import BoundsSoFar, FinalBounds
+    from .search.result import RoundResult
+
+_BACKGROUND_NICENESS: Final = 10
+
+
+def _bounds_beside_greedy(work: FinalBounds, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
+    """From a child process, work on the final bounds whenever greedy or the output leaves a core free."""
+    os.nice(_BACKGROUND_NICENESS)
+    work.run(deadline, send)
+
+
+class RoundBounds:
+    """Raises and certifies the bounds of a search's result, between `start` and `finish`."""
+
+    def __init__(self, cluster: Cluster, timetable: RoundTimetable) -> None:
+        self._cluster, self._time = cluster, timetable
+        self._task: BackgroundTask | None = None
+        self._task_costs: tuple[int, ...] = ()  # of the plan that the process has; polishing may improve it
+
+    @cached_property
+    def audit(self) -> Audit:
+        """The checks of the bounds, whose allowance of time the search shares."""
+        from .search.audit import Audit
+
+        return Audit(self._cluster, self._time.options)
+
+    def _last_work(self, result: RoundResult) -> FinalBounds:
+        """Return the work on those of the search's bounds that apply to a result's outcome."""
+        from .search.final_bounds import FinalBounds
+        from .search.incumbent import Incumbent
+
+        incumbent = Incumbent.inheriting(self._cluster, result.best, result.valuation, result.bounds)
+        self.audit.seconds = min(self.audit.seconds, self._time.certifying_seconds)
+        return FinalBounds(self._cluster, incumbent, self.audit, self._time.options)
+
+    def start(self, result: RoundResult, *, beside_greedy: bool) -> None:
+        """Start a process on a result's bounds, if that is worthwhile. This ends any earlier one."""
+        from .search.final_bounds import FinalBounds
+
+        self.close()
+        is_claimed = any(bound.proof == "solver only" for bound in result.bounds.values())
+        has_work = self.audit.relaxation is not None or (is_claimed and self._time.options.certifier)
+        if result.interrupted or not has_work or not self._time.overlaps:
+            return
+        work = self._last_work(result)
+        deadline = self._time.end_of_bounds(result.valuation)
+        # Checks do not delay the answer beside the output, or if an open tier would take the time anyway.
+        is_open = any(result.bounds[tier.name].value != tier.value for tier in result.valuation.tiers)
+        free_seconds = deadline.remaining if is_open else self._time.output_seconds
+        self.audit.seconds = min(
+            self.audit.seconds + free_seconds, deadline.remaining, self._time.certifying_seconds
+        )
+        self._task_costs = result.valuation.costs
+        self._task = BackgroundTask(
+            _bounds_beside_greedy if beside_greedy else FinalBounds.run, work, deadline
+        )
+
+    def close(self) -> None:
+        """End the process."""
+        if self._task is not None:
+            self._task.close()
+        self._task = None
+
+    def finish(self, result: RoundResult) -> RoundResult:
+        """Verify a result's bounds, or take those of the process. Ctrl-C marks the result as interrupted."""
+        end = self._time.end_of_waiting(result.valuation)
+
+        def take(answer: BoundsSoFar) -> None:
+            nonlocal result
+            bounds, notes, _ = answer
+            report(notes)
+            result = replace(result, bounds=bounds)
+
+        try:
+            answer = None
+            if self._task and not result.interrupted:
+                if answer := self._task.last_report(end):
+                    take(answer)
+                    *_, statistics = answer
+                    result = replace(result, methods=(*result.methods, statistics))
+                self.audit.seconds = min(self.audit.seconds, end.remaining)
+            if not (result.interrupted or (answer and self._task_costs == result.valuation.costs)):
+                work = self._last_work(result)
+                with self._time.under_work_limit():
+                    work.run(self._time.end_of_bounds(result.valuation), take)
+        except KeyboardInterrupt:
+            result = replace(result, interrupted=True)
+        if result.interrupted:
+            return replace(result, bounds=self._last_work(result).incumbent.bounds())
+        return result
