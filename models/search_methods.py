@@ -15,7 +15,7 @@ METHODS: Final[dict[str, str | None]] = {
     LOCAL_SEARCH: None,
     NODE_RELAXATION: LOCAL_SEARCH,
     "rounding": NODE_RELAXATION,
-    "dive": NODE_RELAXATION,
+    "patterns": NODE_RELAXATION,
     "integer-program": NODE_RELAXATION,
     "missing-pods": None,
     "neighbourhood-search": None,
@@ -26,10 +26,14 @@ METHODS: Final[dict[str, str | None]] = {
 }
 """Each method, and the one whose results it needs."""
 
+_SUCCESSORS: Final = {"dive": "patterns"}
+"""The names of earlier releases, and the methods that do their work now."""
+
 
 def option_name(method: str) -> str:
     """Return the name that selects a method, given its name in a plan's statistics."""
-    return method.lower().replace(" ", "-")
+    name = method.lower().replace(" ", "-")
+    return _SUCCESSORS.get(name, name)
 
 
 def parse_methods(value: object) -> tuple[str, ...] | None:

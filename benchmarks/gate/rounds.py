@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Final, Literal
 
 from .blind import blind_cluster
+from .campus import campus_cluster
 from .fragmented import fragmented_cluster
 
 SEEDS: Final = (1, 2, 3)
@@ -90,6 +91,8 @@ ROUNDS: Final = (
     GateRound("fleet-stateful-large", "fleet nodes=1000 shape=stateful", 10),
     GateRound("blind", partial(blind_cluster, n_nodes=300), 10, quick=True),
     GateRound("blind-large", partial(blind_cluster, n_nodes=1000), 20),
+    GateRound("campus", partial(campus_cluster, n_nodes=100), 10, quick=True),
+    GateRound("campus-large", partial(campus_cluster, n_nodes=1000), 20),
     GateRound("many-workloads", "planted nodes=100 pods_per_node=13 apps=100", quick=True),
     GateRound("many-requests", "planted nodes=50 pods_per_node=20 apps=700 requests=distinct", 10),
     GateRound(

@@ -13,7 +13,6 @@ from kubestow.planners.certificates.certifier import certify
 from kubestow.planners.check.plans import check_plan
 from kubestow.solver.api import SolveOptions, solve_round
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.backends.cpsat import new_solver
 from kubestow.solver.deadline import NEVER, Deadline, OutOfTime
 from kubestow.solver.plans.bound import Bound, Source, tiers_of
 from kubestow.solver.plans.objective import evaluate_outcome
@@ -94,9 +93,10 @@ def faults_of_relaxation(problem: Problem, plan: Outcome) -> list[Fault]:
             with suppress(OutOfTime):
                 if bound > 0 and prover.judge(claim, tiers[:k], relaxation, Deadline.after(1)).is_rejected:
                     faults.append(Fault(f"{tier.name}: the verifier rejects {claim.bound}", is_veto=True))
-            if bound <= cost and (cost > 0 or tier.sense == "max") and relaxation.can_branch(given):
-                solver = new_solver(SolveOptions(workers=1), _TIER_WORK)
-                bound = relaxation.branch(given, cost + 1, start, solver)[0] or 0
+            master, programs = relaxation.solved_master(given), relaxation.integer_programs
+            if bound <= cost and (cost > 0 or tier.sense == "max") and master:
+                assignment = assignment_of(relaxation.model, plan)
+                bound = programs.branch(master, [*given, cost + 1], assignment, _TIER_WORK, NEVER)[0] or 0
             if bound > cost:
                 faults.append(Fault(f"{tier.name}: the relaxation excludes a plan that attains {tier.value}"))
             given.append(cost)

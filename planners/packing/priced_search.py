@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 from ...solver.kernel import relaxation as relaxation_kernel
 from ...solver.kernel.compiler import load_kernel
 from ...solver.node_relaxation.relaxation import NodeRelaxation
-from ...solver.search.relaxation_methods import ColumnGeneration, Dive, IntegerProgram
+from ...solver.search.relaxation_methods import ColumnGeneration, IntegerProgram, Patterns
 from ...solver.search.relaxed_problem import RelaxedProblem
 
 if TYPE_CHECKING:
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from ...solver.search.state import SearchState
     from .priced_model import PricedModel
 
-# The scheduler's weights for column generation, dives and the integer program. They are lower if pods may
+# The scheduler's weights for column generation, patterns and the integer program. They are lower if pods may
 # move: the model omits the order of moves and their rules, so its solutions often fail the replay.
 _WEIGHTS: Final = 3.0, 2.5, 0.5
 _WEIGHTS_WITH_MOVES: Final = 1.0, 0.2, 0.15
@@ -48,8 +48,8 @@ class PricedSearch(RelaxedProblem):
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
-        columns, dive, integer = _WEIGHTS if self.state.problem.mobility is None else _WEIGHTS_WITH_MOVES
-        return [ColumnGeneration(self, columns), Dive(self, dive), IntegerProgram(self, integer)]
+        columns, patterns, integer = _WEIGHTS if self.state.problem.mobility is None else _WEIGHTS_WITH_MOVES
+        return [ColumnGeneration(self, columns), Patterns(self, patterns), IntegerProgram(self, integer)]
 
     def start_relaxation(self, tier: int) -> NodeRelaxation | None:
         """Return a tier's relaxation, creating it if needed; None if the kernel is unavailable."""

@@ -30,7 +30,7 @@ from ...framework.rules.affinity import (
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
     from numpy.typing import NDArray
 
@@ -85,6 +85,9 @@ class DomainCounter:
         Whether the scheduler enforces it in every order of binding. Only such counters may enter a bound.
     source : AffinityTerm or SpreadConstraint or None
         The anti-affinity term or the spread constraint that its carriers have.
+    late : collection of int
+        Matching pending classes that are bound after the carriers of their domain. They raise the minimum of
+        a spread constraint, but do not count against its limit.
     """
 
     rule: Rule
@@ -97,6 +100,7 @@ class DomainCounter:
     soft: bool = False
     necessary: bool = True
     source: AffinityTerm | SpreadConstraint | None = None
+    late: Collection[int] = ()
 
 
 class TopologyKeys:
@@ -334,7 +338,17 @@ class _CounterBuilder:
                     soft=soft,
                     necessary=not soft,
                     source=group.constraint,
+                    late=() if soft else self._fallen_back(matched.classes, group.carriers),
                 )
+
+    def _fallen_back(self, matching: Sequence[PodClass], carriers: Sequence[PodClass]) -> Collection[int]:
+        """Return the replicas that fell back beside carriers that did not, if a plan may bind them later."""
+        if len(matching) <= len(carriers) or self._problem.mobility is not None:
+            return ()
+        own = set(self._class_numbers(carriers))
+        if not own <= set(self._class_numbers(matching)) or len({cls.priority for cls in matching}) > 1:
+            return ()
+        return {cls.index for cls in matching if fallen_back_constraints(self._cluster, cls.pod)} - own
 
     def affinity(self) -> Iterator[DomainCounter]:
         """Yield the counters of required affinity.

@@ -107,9 +107,10 @@ def round_robin_ranks(model: ArrayModel, nodes: Ints) -> Ints:
     ranks, node_of = [0] * len(nodes), nodes.tolist()
     first_victim = int(model.first_item[model.n_pod_classes])
     for counter in model.counters:
-        if counter.rule is Rule.SPREAD and not counter.soft:
+        if counter.late or (counter.rule is Rule.SPREAD and not counter.soft):
             domain_of = model.keys.domains[counter.key].item
-            items = [item for item in model.items_of(counter.matching) if node_of[item] != OUT]
+            classes = sorted(counter.matching, key=counter.late.__contains__)
+            items = [item for item in model.items_of(classes) if node_of[item] != OUT]
             victim_nodes = [node_of[item] for item in items if item >= first_victim]
             counts = Counter(map(domain_of, counter.nodes_of_fixed_pods.tolist() + victim_nodes))
             for item in items:

@@ -26,7 +26,9 @@ from .search_state import (
     EXCESS,
     FIRST_CELL,
     HARD,
+    IS_LATE,
     KEY,
+    LATE,
     LIMIT,
     MATCHES,
     MATCHING,
@@ -105,14 +107,16 @@ def _recount(s: SearchArrays, counter: int) -> int:
     s.counters[counter, MINIMUM], s.counters[counter, AT_MINIMUM] = minimum, at_minimum
     excess = 0
     for cell in range(first, end):
-        excess += excess_of(s, counter, s.cells[cell, MATCHING], s.cells[cell, CARRIERS])
+        excess += excess_of(
+            s, counter, s.cells[cell, MATCHING] - s.cells[cell, LATE], s.cells[cell, CARRIERS]
+        )
     return excess
 
 
-def add_to_counter(s: SearchArrays, counter: int, node: int, matching: int, carriers: int) -> int:
+def add_to_counter(s: SearchArrays, counter: int, node: int, matching: int, carriers: int, late: int) -> int:
     """Add at most one matching pod and one carrier on a node, and return the change of the excess.
 
-    Negative numbers remove them.
+    Negative numbers remove them. `late` equals `matching` for a pod that only raises the minimum, or is 0.
     """
     domain = s.domain[s.counters[counter, KEY], node]
     if domain < 0:
@@ -121,11 +125,13 @@ def add_to_counter(s: SearchArrays, counter: int, node: int, matching: int, carr
     old, old_carriers = s.cells[cell, MATCHING], s.cells[cell, CARRIERS]
     new, new_carriers = old + matching, old_carriers + carriers
     s.cells[cell, DOMAIN], s.cells[cell, MATCHING], s.cells[cell, CARRIERS] = domain, new, new_carriers
+    old_late = s.cells[cell, LATE]
+    s.cells[cell, LATE] += late
     if new == 0 and new_carriers == 0:
         _release_cell(s, counter, cell)
     s.counters[counter, OCCUPIED] += int(new > 0) - int(old > 0)
-    excess = s.counters[counter, EXCESS] + excess_of(s, counter, new, new_carriers)
-    excess -= excess_of(s, counter, old, old_carriers)
+    excess = s.counters[counter, EXCESS] + excess_of(s, counter, new - old_late - late, new_carriers)
+    excess -= excess_of(s, counter, old - old_late, old_carriers)
     if s.counters[counter, RULE] == COLOCATION:
         excess = max(s.counters[counter, OCCUPIED] - 1, 0)
     elif s.counters[counter, RULE] == SEPARATION:
@@ -146,7 +152,8 @@ def count_class(s: SearchArrays, cls: int, node: int, sign: int) -> None:
         matching = sign * s.counters_of_class.values[k, MATCHES]
         carriers = sign * s.counters_of_class.values[k, CARRIES]
         counter = s.counters_of_class.values[k, COUNTER]
-        s.cost[s.counters[counter, TIER]] += add_to_counter(s, counter, node, matching, carriers)
+        late = sign * s.counters_of_class.values[k, IS_LATE]
+        s.cost[s.counters[counter, TIER]] += add_to_counter(s, counter, node, matching, carriers, late)
 
 
 def is_counted_by(s: SearchArrays, cls: int, counter: int) -> bool:
@@ -167,10 +174,12 @@ def blocks_domain(s: SearchArrays, link: int, domain: int) -> bool:
     """Whether a counter's excess would grow if a pod entered a domain; `link` is in `counters_of_class`."""
     counter = s.counters_of_class.values[link, COUNTER]
     cell = find_cell(s, counter, domain)
-    matching, carriers = s.cells[cell, MATCHING], s.cells[cell, CARRIERS]
+    matching, carriers = s.cells[cell, MATCHING] - s.cells[cell, LATE], s.cells[cell, CARRIERS]
     if s.counters[counter, RULE] == COLOCATION:  # all matching pods must share one domain
         return bool(matching == 0 and s.counters[counter, OCCUPIED] > 0)
-    new_matching = matching + s.counters_of_class.values[link, MATCHES]
+    new_matching = (
+        matching + s.counters_of_class.values[link, MATCHES] - s.counters_of_class.values[link, IS_LATE]
+    )
     new_carriers = carriers + s.counters_of_class.values[link, CARRIES]
     return excess_of(s, counter, new_matching, new_carriers) > excess_of(s, counter, matching, carriers)
 

@@ -50,7 +50,8 @@ def _count_pod(s: SearchArrays, pod: int, node: int, sign: int) -> None:
     for k in range(s.preferences.start[pod], s.preferences.start[pod + 1]):
         counter = s.preferences.values[k, COUNTER]
         matching, carriers = sign * s.preferences.values[k, MATCHES], sign * s.preferences.values[k, CARRIES]
-        change = add_to_counter(s, counter, node, matching, carriers)
+        late = 0
+        change = add_to_counter(s, counter, node, matching, carriers, late)
         s.preference_cost[s.counters[counter, TIER]] += s.counters[counter, WEIGHT] * change
 
 

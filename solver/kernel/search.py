@@ -82,9 +82,11 @@ def _count_fixed_pods(s: SearchArrays, pairs: IntVector) -> int:
 
     `pairs` is flat, `[counter, node, counter, node, ...]`, with one pair for each pod and counter.
     """
-    matching, carriers = 1, 0
+    matching, carriers, late = 1, 0, 0
     for k in range(0, len(pairs), 2):
-        s.cost[s.counters[pairs[k], TIER]] += add_to_counter(s, pairs[k], pairs[k + 1], matching, carriers)
+        s.cost[s.counters[pairs[k], TIER]] += add_to_counter(
+            s, pairs[k], pairs[k + 1], matching, carriers, late
+        )
     return 0
 
 

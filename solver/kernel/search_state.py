@@ -103,8 +103,9 @@ N_COUNTER_COLUMNS: Final = 12
 # Values of the column RULE, as in `solver.arrays.counters.Rule`.
 CEILING, SPREAD, AFFINITY, COLOCATION, REPULSION, PAIRS, SEPARATION = range(7)
 
-# Columns of `SearchArrays.cells`: a domain, and the numbers of its matching pods and carriers.
-DOMAIN, MATCHING, CARRIERS, N_CELL_COLUMNS = range(4)
+# Columns of `SearchArrays.cells`: a domain, and the numbers of its matching pods and carriers. `LATE` counts
+# the matching pods that are bound after the carriers (`DomainCounter.late`).
+DOMAIN, MATCHING, CARRIERS, LATE, N_CELL_COLUMNS = range(5)
 
 # Columns of `SearchArrays.leaves`.
 GANG: Final = 0  # the leaf's gang
@@ -126,6 +127,7 @@ TARGET_NODE, TARGET_CARDS = range(2)  # `target`
 COST_TIER, COST_AMOUNT = range(2)  # `costs` and `budget_costs`
 BUDGET, BUDGET_USE = range(2)  # `budgets`
 COUNTER, MATCHES, CARRIES = range(3)  # `counters_of_class` and `preferences`; the last two hold 0 or 1
+IS_LATE: Final = 3  # `counters_of_class`
 COST_ENTRY, PENALTY_ROW, FACTOR = range(3)  # `node_preferences`
 
 
@@ -152,7 +154,7 @@ class SearchArrays(NamedTuple):
     budget_costs: RowLists  # by budget: (tier, amount) for each eviction beyond it
     budget_price: FloatVector  # float[budgets]: that cost as one number
     budget_items: Lists  # by budget: the items that it covers
-    counters_of_class: RowLists  # by class: (counter, matches, carries), sorted by counter
+    counters_of_class: RowLists  # by class: (counter, matches, carries, is late), sorted by counter
     counter_items: Lists  # by counter: the items that match or carry it
     domain: SmallMatrix  # [keys, N]: a node's domain under each topology key; -1 if it has none
     node_lists: Lists  # nodes to draw from: all nodes, then the small regions, then the domains of gangs

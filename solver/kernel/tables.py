@@ -26,6 +26,11 @@ class Lists(NamedTuple):
     start: IntVector
     values: NDArray[np.int32]
 
+    def at(self, k: int) -> list[Any]:
+        """Return list k. The kernels cannot call this."""
+        values: list[Any] = self.values[self.start[k] : self.start[k + 1]].tolist()
+        return values
+
 
 RowLists: TypeAlias = Lists
 """Lists of rows: `values` has two dimensions."""

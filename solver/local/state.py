@@ -439,13 +439,13 @@ class _StateBuilder:
     def counters(self, counters: Sequence[DomainCounter]) -> dict[str, Any]:
         """Return the counters of the constraints between pods, with an empty hash table for each."""
         model = self._model
-        links: list[tuple[int, int, int, int]] = []  # class, counter, whether it matches, whether it carries
+        links: list[tuple[int, ...]] = []  # class, counter, and whether it matches, carries and is late
         members = []
         for index, counter in with_checkpoints(enumerate(counters)):
             matching, carriers = set(counter.matching), set(counter.carriers)
             members.append(sorted(matching | carriers))
-            links += [(k, index, k in matching, k in carriers) for k in members[-1]]
-        table = np.array(links, dtype=np.int64).reshape(-1, 4)
+            links += [(k, index, k in matching, k in carriers, k in counter.late) for k in members[-1]]
+        table = np.array(links, dtype=np.int64).reshape(-1, 5)
         link_class, link_rows = table[:, 0], table[:, 1:]
         by_counter = lists_of(members)
         running_total = np.concatenate(([0], np.cumsum(model.class_size[by_counter.values])))

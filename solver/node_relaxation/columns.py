@@ -58,6 +58,11 @@ class Columns(NamedTuple):
         """Return the columns of both."""
         return Columns._make(map(np.concatenate, zip(self, other, strict=True)))
 
+    def costs(self, program: Program, prices: FloatVector) -> FloatVector:
+        """Return the cost of each column at some dual values."""
+        column, rows, amounts = self.entries(program)
+        return np.asarray(np.bincount(column, prices[rows] * amounts, len(self.block)), dtype=float)
+
     def entries(self, program: Program) -> tuple[Ints, Ints, FloatVector]:
         """Return the column, row and coefficient of each LP matrix entry. A row may recur within a column."""
         variables, counts = self.pattern.T
@@ -71,6 +76,12 @@ class Columns(NamedTuple):
         domain = program.domain[key, self.node_type[column]]
         amounts = np.where(domain >= 0, program.coefficients[terms] * counts.repeat(n_terms), 0.0)
         return column, first_row.astype(np.int64) + np.maximum(domain, 0), amounts
+
+
+def unit_columns(variables: Ints, node_types: Ints) -> Columns:
+    """Return a pattern with a single unit of each variable."""
+    ones = np.ones_like(variables)
+    return Columns.of(node_types, node_types, 0, ones, np.column_stack((variables, ones)))
 
 
 def distinct_pairs(major: Ints, minor: Ints, n_minor: int) -> tuple[Ints, Ints, Ints]:

@@ -1,209 +1,149 @@
-"""The relaxation's program with integer variables, solved by CP-SAT.
+"""Bound a tier by the relaxation's program with integer variables.
 
-`program` lists the variables and rows. A *node type* is a set of interchangeable nodes, which share their
-capacity rows here. Further rows give each eviction a pod that may preempt the victim, and enforce affinity by
-node. Branching closes the gaps that gangs leave in the LP, which may start a fraction of a gang in each of
-several racks.
+Branching closes the gaps that gangs leave in the LP, which may start a fraction of a gang in each of several
+racks. So only some node types, such as those of gangs, get `direct_columns`. The others are *outside*, as are
+the variables that share no row but a tier's with those columns. One column for each shared row stands for the
+activity of the outside, and *cuts* restrict these (a Benders decomposition). For any dual values y >= 0,
 
-A *column* here is a CP-SAT variable: one of the program's variables on one node type, scaled so that every
-plan has integer values. Only the rise of a spread constraint's minimum needs that scaling, by its
-`denominator`; it has no cost. The columns of placements come first, then those of evictions, of auxiliary
-variables, and of absent pods. `given` holds the costs of the tiers above the one being solved.
+    Σ y · the activity of the outside >= the reduced costs of its cheapest patterns and variables.
+
+In a row that only the outside has, the limit replaces that activity. The pods of spread constraints
+are counted by zone even outside, so that their minima rise in whole steps.
 """
 
 from __future__ import annotations
 
+import math
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
-from ortools.sat.python import cp_model
 
-from ...models.checkpoints import with_checkpoints
-from ..backends import cpsat
-from ..kernel.search_state import NO_PRIORITY, NONE
-from ..kernel.tables import group_by
-from .columns import Columns
-from .tier_program import TierProgram
+from .columns import unit_columns
+from .direct_columns import DirectColumns
+from .matrix import MatrixBuilder
+from .slots import SlotSizes
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Sequence
 
-    from ...framework.definitions.arrays import Ints
+    from ...framework.definitions.arrays import Bools, Ints
+    from ..kernel.tables import FloatVector
+    from .columns import Columns
+    from .master import Cut
     from .program import Program
+    from .tier_program import TierProgram
 
-# Pairs of a pending variable and a node type beyond which CP-SAT cannot close a gap in useful time.
-MAX_PAIRS: Final = 40_000
-# Simplex iterations for the first LP.
-_ROOT_ITERATIONS: Final = 100_000
 # Cuts close most of the gap, so many rounds of them precede branching. MIR cuts make a large LP too dense.
-_FOR_SMALL_FORM: Final = "max_cut_rounds_at_level_zero: 30 symmetry_level: 2 cp_model_probing_level: 0"
+_FOR_SMALL_FORM: Final = "max_cut_rounds_at_level_zero: 30 symmetry_level: 2"
 _FOR_LARGE_FORM: Final = (
     "max_cut_rounds_at_level_zero: 10 new_constraints_batch_size: 200 add_mir_cuts: false"
 )
 _LARGE_FORM: Final = 5_000  # columns
-# A row with a larger limit is dropped: the limit is no exact float, and in practice means none.
-_MAX_LIMIT: Final = 2**52
+# A cut's dual values are multiplied by this, and rounded up.
+_CUT_SCALE: Final = 2**14
 
 
-class Row(NamedTuple):
-    """`Σ coefficient · column <= limit`."""
+class IntegerResult(NamedTuple):
+    """A bound, a solution's triples (variable, node type, count), and whether more time would not help."""
 
-    columns: list[int]
-    coefficients: list[int]
-    limit: int
+    bound: int | None
+    counts: Ints | None
+    is_complete: bool
 
 
-def count_pairs(program: Program, upper: Ints) -> int:
-    """Count the pairs of a pending variable with a positive `upper` bound and a node type that it may use."""
-    is_used = upper[: len(program.classes)] > 0
-    # `allowed` holds sets of node types, and `region` says which set each pending variable may use.
-    n_feasible_types = program.allowed.sum(axis=1)[program.region]
-    return int(n_feasible_types[is_used].sum())
+def count_pairs(program: Program, upper: Ints, types: Bools) -> int:
+    """Count the pairs of a pending variable with a positive `upper` bound and one of its node `types`."""
+    n_feasible_types = (program.allowed & types).sum(axis=1)[program.region]
+    return int(n_feasible_types[upper[: program.n_pending] > 0].sum())
+
+
+def _spreading_pods(tier_program: TierProgram, types: Bools) -> Columns:
+    """Return a column for each zone of some node types, and each variable that can raise a minimum."""
+    program, sizes = tier_program.program, SlotSizes(tier_program.program)
+    is_raising = (program.coefficients < 0) & (program.terms.values[:, 0] < program.first_class_row)
+    variables = np.unique(tier_program.term_variable[is_raising])
+    pairs = []
+    for variable in variables[sizes.has_slots[variables] & (tier_program.upper[variables] > 0)].tolist():
+        usable = np.flatnonzero(program.allowed[program.region[variable]] & types)
+        pairs += [(variable, each) for each in usable[np.unique(sizes.cell[usable], return_index=True)[1]]]
+    return unit_columns(*np.array(pairs, dtype=np.int64).reshape(-1, 2).T)
 
 
 class IntegerForm:
-    """The integer program of the tier below the `given` costs.
+    """The solutions of a tier that cost less than a plan's `costs`, which end with that tier."""
 
-    Attributes
-    ----------
-    node_type, upper : int64[columns]
-        Each column's node type and upper bound.
-    objective : Row
-        The tier's cost, minus `unavoidable_cost`.
-    unavoidable_cost : int
-        The cost of the pods that have no feasible node.
-    is_relevant : bool[pending variables]
-        As in `TierProgram`.
-    """
+    def __init__(
+        self, tier_program: TierProgram, costs: Sequence[int], types: Bools, cuts: Sequence[Cut] = ()
+    ) -> None:
+        program, tier = tier_program.program, tier_program.tier
+        self._tier_program, self._cost = tier_program, costs[-1]
+        self._constant = int(program.unavoidable_cost[tier])  # the cost that no column has
+        limits = tier_program.limits(costs[:-1])
+        limits[tier] = self._cost - self._constant - 1
+        self._matrix = matrix = MatrixBuilder(tier_program, limits)
+        self._direct = DirectColumns(matrix, tier_program, types, tier_program.upper[: program.n_pending])
+        if types.all():
+            matrix.add_variables_of_no_node()
+        else:
+            self._by_zone = _spreading_pods(tier_program, ~types)
+            self._zone_columns = matrix.add_columns(
+                self._by_zone, tier_program.upper[self._by_zone.pattern[:, 0]]
+            )
+            matrix.add_entries(
+                matrix.add_rows(tier_program.upper)[self._by_zone.pattern[:, 0]], self._zone_columns, 1
+            )
+            is_inside, is_shared = self._inside(matrix.used_rows())
+            matrix.add_variables_of_no_node(is_inside)
+            self._add_outside(types, is_inside, is_shared, limits, cuts)
 
-    def __init__(self, program: Program, given: Sequence[int]) -> None:
-        self._program = program
-        self._tier_program = TierProgram(program, given)
-        self.is_relevant = self._tier_program.is_relevant
-        self.unavoidable_cost = int(program.unavoidable_cost[self._tier_program.tier])
-        self._variable, self.node_type, self.upper = self._columns().T
-        rows = dict(with_checkpoints(self._rows(self._tier_program.limits(given).tolist())))
-        self.objective = rows.pop(self._tier_program.tier, Row([], [], 0))  # row t is the cost of tier t
-        self.rows = [*rows.values(), *self._requirement_rows()]
-
-    def solve(self, cost: int, solver: cp_model.CpSolver) -> tuple[int | None, Ints | None, bool]:
-        """Return a bound, a solution below a plan's `cost`, and whether solving again would not help.
-
-        The solution has a triple (variable, node type, count) for each column with a positive value.
-        """
-        is_cheaper = self.objective._replace(limit=cost - self.unavoidable_cost - 1)
-        model = cp_model.CpModel()
-        for limit in self.upper.tolist():
-            model.proto.variables.add().domain.extend((0, limit))
-        for row in with_checkpoints([*self.rows, is_cheaper]):
-            linear = model.proto.constraints.add().linear
-            linear.vars.extend(row.columns)
-            linear.coeffs.extend(row.coefficients)
-            linear.domain.extend((cp_model.INT_MIN, row.limit))
-        model.proto.objective.vars.extend(self.objective.columns)
-        model.proto.objective.coeffs.extend(self.objective.coefficients)
-        parameters = solver.parameters  # all rows are in the LP from the start
-        parameters.linearization_level = 2
-        parameters.add_lp_constraints_lazily = False
-        parameters.root_lp_iterations = _ROOT_ITERATIONS
-        parameters.merge_text_format(_FOR_LARGE_FORM if len(self.upper) > _LARGE_FORM else _FOR_SMALL_FORM)
-        result = cpsat.solve(solver, model, if_infeasible="proof", early_bounds=True)
+    def solve(self, seconds: float, seed: int) -> IntegerResult:
+        """Branch and cut."""
+        matrix = self._matrix.build()
+        settings = _FOR_LARGE_FORM if len(matrix.upper) > _LARGE_FORM else _FOR_SMALL_FORM
+        result, values = matrix.solve(seconds, seed, settings)
         if result.infeasible:
-            return cost, None, True
+            return IntegerResult(self._cost, None, is_complete=True)
         bound = None
         if result.bound is not None:
-            step = int(self._program.tier_granularity[self._tier_program.tier])  # divides every cost
-            rounded_up = -(-(result.bound + self.unavoidable_cost) // step) * step
-            bound = min(rounded_up, cost)
-        if not result.has_solution:
-            return bound, None, result.invalid  # CP-SAT would reject the model again
-        values = cpsat.values(solver)
-        return bound, np.column_stack((self._variable, self.node_type, values))[values > 0], result.optimal
+            step = int(self._tier_program.program.tier_granularity[self._tier_program.tier])
+            bound = min(-(-(result.bound + self._constant) // step) * step, self._cost)
+        counts = None if values is None else self._direct.counts(values)
+        return IntegerResult(bound, counts, result.optimal or result.invalid)
 
-    def _columns(self) -> Ints:
-        """Return a triple (variable, node type, upper bound) for each column, the placements first."""
-        program, upper = self._program, self._tier_program.upper
-        pending = len(program.classes)
-        capacity, _ = self._tier_program.capacity_and_fixed_counts()
-        n_nodes = np.diff(program.nodes_by_type.start)  # by node type
-        pairs = []
-        for variable in with_checkpoints(np.flatnonzero(upper[:pending]).tolist()):
-            types = np.flatnonzero(program.allowed[program.region[variable]])  # its feasible node types
-            demand = program.demand[variable]
-            fitting = capacity[types][:, demand > 0] // demand[demand > 0]
-            per_node = np.minimum(
-                fitting.min(axis=1, initial=upper[variable]), self._node_limit(variable, types)
+    def _inside(self, rows: Bools) -> tuple[Bools, Bools]:
+        """Return the variables of no node that some rows connect, and all rows that are then inside."""
+        tiers, program = self._tier_program, self._tier_program.program
+        is_link = (tiers.term_variable >= program.first_auxiliary) & (tiers.row >= program.first_coupling_row)
+        variable, row = tiers.term_variable[is_link], tiers.row[is_link]
+        is_inside = np.zeros(len(program.upper), dtype=np.bool_)
+        while len(reached := variable[rows[row] & ~is_inside[variable]]):
+            is_inside[reached] = True
+            rows[row[is_inside[variable]]] = True
+        rows[: program.first_coupling_row] = True
+        return is_inside, rows & tiers.active_rows(patterns=True)
+
+    def _add_outside(
+        self, types: Bools, is_inside: Bools, is_shared: Bools, limits: FloatVector, cuts: Sequence[Cut]
+    ) -> None:
+        """Add the outside's activity in each shared row, counted from its lowest value, and the cuts."""
+        tier_program, program, matrix = self._tier_program, self._tier_program.program, self._matrix
+        is_outside, victims = ~is_inside, slice(program.n_pending, program.first_auxiliary)
+        is_outside[: program.n_pending] = program.may_use(~types)
+        is_outside[victims] = ~types[program.node_type[victims]]
+        is_outside[self._by_zone.pattern[:, 0]] = False
+        lowest, highest = tier_program.activity_range(is_outside)
+        rows = np.flatnonzero(is_shared & (lowest < highest))
+        columns = matrix.add_activities(rows, lowest[rows], highest[rows])
+        self._constant += int(lowest[tier_program.tier])
+        for cut in cuts:
+            terms = (
+                cut.by_type[~types],
+                cut.by_variable[is_outside],
+                -cut.prices * np.where(is_shared, lowest, limits),
             )
-            copies = np.minimum(per_node * n_nodes[types], upper[variable])
-            pairs.append(np.column_stack((np.full(len(types), variable), types, copies))[copies > 0])
-        others = pending + np.flatnonzero(upper[pending:])  # every variable but a placement has one column
-        scaled_upper = upper[others] * program.denominator[others]
-        pairs.append(np.column_stack((others, program.node_type[others], scaled_upper)))
-        return np.concatenate(pairs).astype(np.int64)
-
-    def _node_limit(self, variable: int, types: Ints) -> Ints:
-        """Return the most pods of a variable that its anti-affinity, ports and spread allow on one node."""
-        program, limit = self._program, np.full(len(types), self._tier_program.upper[variable])
-        start, end = program.rules.start[variable : variable + 2]
-        for rule, matches, carries in program.rules.values[start:end].tolist():
-            if matches and carries:  # the pod has the rule, and the rule counts it
-                applies = program.domain[program.rule_key[rule], types] >= 0
-                limit = np.where(applies, np.minimum(limit, program.rule_limit[rule]), limit)
-        return limit
-
-    def _rows(self, limits: Sequence[float]) -> Iterator[tuple[int, Row]]:
-        """Yield the active rows by number. All but the tier's are scaled to the smallest integers."""
-        tier_program = self._tier_program
-        # `Columns` can compute the coefficients of a set of pods on a node type. Give it one set for each
-        # CP-SAT variable, with a single unit of that variable.
-        ones = np.ones_like(self._variable)
-        pattern = np.column_stack((self._variable, ones))
-        unit_patterns = Columns.of(
-            block=ones, node_type=self.node_type, weight=0, length=ones, pattern=pattern
-        )
-        column, row, amount = unit_patterns.entries(self._program)
-        # The master uses either the class rows or the capacity rows; here both are needed.
-        active = tier_program.active_rows(patterns=True) | tier_program.active_rows(patterns=False)
-        # Add up the entries with equal row and column, which also sorts them by row.
-        keys, position = np.unique(row * len(ones) + column, return_inverse=True)
-        amount = np.bincount(position, amount).astype(np.int64)
-        row, column = np.divmod(keys, len(ones))
-        retained = active[row] & (amount != 0)
-        row, column, amount = row[retained], column[retained], amount[retained]
-        rows, starts = np.unique(row, return_index=True)
-        ends = [*starts[1:].tolist(), len(row)]
-        for r, start, end in zip(rows.tolist(), starts.tolist(), ends, strict=False):
-            columns, amounts = column[start:end].tolist(), amount[start:end]
-            if r == tier_program.tier:
-                yield r, Row(columns, amounts.tolist(), 0)
-            elif abs(limits[r]) < _MAX_LIMIT:
-                denominators = self._program.denominator[self._variable[columns]]
-                factor = int(np.lcm.reduce(denominators))
-                amounts = amounts * (factor // denominators)
-                divisor = int(np.gcd.reduce(np.abs(amounts)))
-                yield r, Row(columns, (amounts // divisor).tolist(), int(limits[r]) * factor // divisor)
-
-    def _requirement_rows(self) -> Iterator[Row]:
-        """Yield the rows `column <= upper · Σ required columns` on the same node type.
-
-        An eviction requires a new pod that may preempt the victim. A pod with affinity by node requires its
-        *supporter*, the pending pod that satisfies the affinity, unless a running pod does.
-        """
-        program, variable = self._program, self._variable
-        # For a placement, the pod's priority; for an eviction, the lowest priority that may preempt.
-        priority = self._tier_program.priorities()[variable]
-        supporter = program.supporter[variable]
-        is_placement = variable < len(program.classes)
-        by_type = group_by(self.node_type[is_placement], np.flatnonzero(is_placement), program.n_types)
-        running_pods_suffice = program.allowed[program.region_without_supporter[variable], self.node_type]
-        needs_supporter = (supporter != NONE) & ~running_pods_suffice
-        needs_row = np.where(is_placement, needs_supporter, priority != NO_PRIORITY)
-        for column in with_checkpoints(np.flatnonzero(needs_row)):
-            node_type = self.node_type[column]
-            on_node = by_type.values[by_type.start[node_type] : by_type.start[node_type + 1]]
-            if is_placement[column]:
-                required = on_node[variable[on_node] == supporter[column]].tolist()
-            else:
-                required = on_node[priority[on_node] >= priority[column]].tolist()
-            coefficients = [1] + [-int(self.upper[column])] * len(required)
-            yield Row([int(column), *required], coefficients, 0)
+            minimum = math.fsum(np.concatenate(terms).tolist()) - cut.error
+            costs = np.append(cut.prices[rows], self._by_zone.costs(program, cut.prices))
+            row = matrix.add_rows([-math.floor(_CUT_SCALE * minimum)])
+            matrix.add_entries(
+                row, np.append(columns, self._zone_columns), -np.ceil(_CUT_SCALE * costs).astype(np.int64)
+            )

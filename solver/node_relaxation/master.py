@@ -16,7 +16,7 @@ from __future__ import annotations
 import math
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, ClassVar, Final
+from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 import numpy as np
 
@@ -103,6 +103,15 @@ class DualBound:
         return self.step * math.ceil(max(self.value(given), 0) / self.step)
 
 
+class Cut(NamedTuple):
+    """Dual values by row, and the least that each node type's nodes and each free variable cost at them."""
+
+    prices: FloatVector
+    by_type: FloatVector
+    by_variable: FloatVector
+    error: float  # of rounding, in any sum of those and of priced limits
+
+
 class Master(ABC):
     """The base of `LinearMaster` and `PatternMaster`, for the tier below `given`. It starts from a `plan`.
 
@@ -139,7 +148,7 @@ class Master(ABC):
     ) -> None:
         self.program = program
         self._kernel = kernel
-        self._tier_program = tier_program = TierProgram(program, given)
+        self.tier_program = tier_program = TierProgram(program, given)
         self.tier, self.tight_tiers = tier_program.tier, tier_program.tight
         self.absence_has_cost, self.upper = tier_program.absence_has_cost, tier_program.upper
         self.is_relevant = tier_program.is_relevant
@@ -173,7 +182,7 @@ class Master(ABC):
     def set_given(self, given: Sequence[int]) -> None:
         """Limit the tiers above; the `tight_tiers` must keep their costs."""
         self.given = tuple(given)
-        self.row_limits = self._tier_program.limits(given)
+        self.row_limits = self.tier_program.limits(given)
         self.objective = math.inf
 
     @abstractmethod
@@ -194,7 +203,7 @@ class Master(ABC):
 
     def solve_restricted(self, sweeps: int = FEW_SWEEPS) -> None:
         """Improve the weights of the known columns, and the dual values."""
-        columns, tier_program = self.columns, self._tier_program
+        columns, tier_program = self.columns, self.tier_program
         # Drop old columns and those of finished blocks, and sort the others by block.
         retained = np.flatnonzero((columns.age <= self._max_age) & (self.multiplicity[columns.block] > 0))
         columns = columns.select(retained[np.argsort(columns.block[retained], kind="stable")])
@@ -227,7 +236,7 @@ class Master(ABC):
 
     def _evaluate(self) -> None:
         """Compute the solution's `objective` and `violation`, from the free variables and the columns."""
-        m, columns, program, tier_program = self._arrays, self.columns, self.program, self._tier_program
+        m, columns, program, tier_program = self._arrays, self.columns, self.program, self.tier_program
         end, rows = m.entry_start[-1], len(self.row_limits)
         weights = np.repeat(columns.weight, np.diff(m.entry_start))
         activity = np.bincount(
@@ -248,6 +257,26 @@ class Master(ABC):
         self._run(tasks.REDUCED_COSTS)
         blocks = np.flatnonzero(self.multiplicity)
         return self._dual_bound() if self._generate(blocks, effort, deadline) else None
+
+    def cut(self, prices: FloatVector, effort: int, deadline: Deadline) -> Cut | None:
+        """Like `price`, at any dual values. The tier's own need not be 1."""
+        m = self._arrays
+        self.prices[:] = np.maximum(prices, 0) * self._active
+        if self.price(effort, deadline) is None:
+            return None
+        by_variable = np.zeros(len(self.upper))
+        by_variable[m.free_variables] = self._free_variable_costs()
+        by_type = m.block_cost * self.multiplicity
+        return Cut(self.prices.copy(), by_type, by_variable, self._rounding_error())
+
+    def _free_variable_costs(self) -> FloatVector:
+        m = self._arrays
+        return np.minimum(m.free_variable_cost[: len(m.free_variables)], 0) * self.upper[m.free_variables]
+
+    def _rounding_error(self) -> float:
+        """Scale with each dual value times its row's limit, and times its activity if all pods were in it."""
+        max_activity = self.tier_program.norms * (self.upper.sum() + 1)
+        return _ROUNDING * dot(self.prices, np.abs(self.row_limits) + max_activity)
 
     def improve_columns(self, effort: int, random: np.random.Generator, deadline: Deadline) -> None:
         """Price blocks one after another, each at the prices that the previous ones leave.
@@ -295,10 +324,10 @@ class Master(ABC):
         their activity varies more.
         """
         program = self.program
-        norms = self._tier_program.norms  # each row's typical coefficient
+        norms = self.tier_program.norms  # each row's typical coefficient
         penalty = self._penalty * (0.5 * norms[self.tier] + self.prices * norms) / norms**2
         penalty[: self._first_coupling_row] *= _TIER_PENALTY / np.sqrt(
-            np.maximum(self._tier_program.variables_by_tier, 1)
+            np.maximum(self.tier_program.variables_by_tier, 1)
         )
         class_sizes = np.maximum(self.upper[: self._n_pending], 1)
         nodes_by_type = np.diff(program.nodes_by_type.start)
@@ -332,16 +361,12 @@ class Master(ABC):
         blocks = np.flatnonzero(self.multiplicity)
         priced = np.flatnonzero(self.prices[self._first_coupling_row :]) + self._first_coupling_row
         terms = (
-            np.minimum(m.free_variable_cost[: len(m.free_variables)], 0) * self.upper[m.free_variables],
+            self._free_variable_costs(),
             m.block_cost[blocks] * self.multiplicity[blocks],
             -self.prices[priced] * self.row_limits[priced],
             self.prices[: self._first_coupling_row] * program.unavoidable_cost,
         )
-        # The rounding error is proportional to the size of the terms: each dual value times its row's limit,
-        # and times the row's activity if all pods were in it.
-        max_activity = self._tier_program.norms * (self.upper.sum() + 1)
-        magnitude = dot(self.prices, np.abs(self.row_limits) + max_activity)
-        constant = math.fsum(np.concatenate(terms).tolist()) - _ROUNDING * magnitude
+        constant = math.fsum(np.concatenate(terms).tolist()) - self._rounding_error()
         prices = self.prices[: program.first_capacity_row].copy()
         if not self.has_patterns:
             prices[program.first_class_row + blocks] = m.block_cost[blocks]

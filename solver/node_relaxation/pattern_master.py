@@ -1,6 +1,6 @@
 """The pattern form of the `Master`. Pricing solves each node's knapsack, so pods are indivisible.
 
-A *dive* (`rounding`) works on a copy, in which it fixes the patterns of more and more nodes.
+A *dive* (`pattern_program`) works on a copy, in which it fixes the patterns of more and more nodes.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import numpy as np
 
 from ..kernel.master_state import PATTERN_COUNT, PATTERN_VARIABLE, SAMPLE_SIZE
 from ..kernel.tables import group_by
-from .columns import Columns, distinct_pairs
+from .columns import Columns, distinct_pairs, unit_columns
 from .master import FEW_SWEEPS, MIN_VIOLATION_PRICE, Master, dot
 from .master_arrays import MAX_DUAL
 
@@ -126,13 +126,8 @@ class PatternMaster(Master):
     def reduced_costs(self, columns: Columns) -> FloatVector:
         """Return how much more some columns cost than the best known ones of their blocks."""
         best = np.full(len(self.multiplicity), math.inf)
-        np.minimum.at(best, self.columns.block, self._column_costs(self.columns))
-        return np.asarray(self._column_costs(columns) - best[columns.block])
-
-    def _column_costs(self, columns: Columns) -> FloatVector:
-        """Return the cost of each column at the latest dual values."""
-        column, rows, amounts = columns.entries(self.program)
-        return np.asarray(np.bincount(column, self.prices[rows] * amounts, len(columns.block)), dtype=float)
+        np.minimum.at(best, self.columns.block, self.columns.costs(self.program, self.prices))
+        return np.asarray(columns.costs(self.program, self.prices) - best[columns.block])
 
     def copy(self) -> PatternMaster:
         """Return a master that shares only the program with this one, so that another thread can use it."""
@@ -148,9 +143,21 @@ class PatternMaster(Master):
         other.upper, other.prices, other.free_values = m.upper, m.price, m.value
         return other
 
-    def start_dive(self, columns: Columns) -> None:
-        """Add columns, and cap the dual values, so that a dive may exceed any row at a high price."""
-        self.columns, self._is_diving, self._penalty = self.columns.joined(columns), True, _DIVE_PENALTY
+    def restricted(self, freed: Columns, fixed: Columns) -> PatternMaster:
+        """Return a copy in which some of a plan's patterns are fixed, and its others are columns."""
+        other = self.copy()
+        other.columns, other._penalty = other.columns.joined(freed), _DIVE_PENALTY  # noqa: SLF001
+        other.fix(fixed)
+        return other
+
+    @property
+    def cost(self) -> float:
+        """The tier's cost with the fixed patterns, which `fix` has subtracted from a limit of 0."""
+        return float(self.objective - self.row_limits[self.tier])
+
+    def cap_dual_values(self) -> None:
+        """Let a dive exceed any row, at a high price."""
+        self._is_diving = True
         cap = _DIVE_DUAL * (self.prices + self.prices[1 : self.tier + 1].max())
         np.minimum(self._arrays.max_dual, cap, out=self._arrays.max_dual)
 
@@ -178,6 +185,14 @@ class PatternMaster(Master):
         entries = np.column_stack((rows, amounts.astype(np.int64)))[taken]
         return group_by(column[taken], entries, len(columns.block)), available
 
+    def fix_variables(self, variables: Ints, values: FloatVector) -> None:
+        """Take some free variables out, and subtract their use of each row from `row_limits`."""
+        column, rows, amounts = unit_columns(variables, np.zeros_like(variables)).entries(self.program)
+        self.row_limits -= np.bincount(rows, amounts * values[column], len(self.row_limits))
+        self.upper[variables] = self.free_values[variables] = 0
+        free = self._arrays.free_variables
+        self._arrays = self._arrays._replace(free_variables=free[self.upper[free] > 0])
+
     def fix(self, fixed: Columns) -> None:
         """Give one node to each of some patterns, and take their pods out of the other columns.
 
@@ -190,9 +205,7 @@ class PatternMaster(Master):
         np.subtract.at(self.upper, variables, counts)
         np.maximum(self.upper, 0, out=self.upper)
         complete = self.program.first_absent + np.flatnonzero(self.upper[: self._n_pending] == 0)
-        self.upper[complete] = self.free_values[complete] = 0  # these classes have no absent pod
-        free = self._arrays.free_variables
-        self._arrays = self._arrays._replace(free_variables=free[self.upper[free] > 0])
+        self.fix_variables(complete, np.zeros(len(complete)))  # these classes have no absent pod
         # Rescale the weights of each block to its remaining nodes. A dive takes 1 off the weight of each
         # pattern that it fixes, so some may be negative.
         weight, block, pattern = self.columns.weight, self.columns.block, self.columns.pattern

@@ -122,6 +122,11 @@ class Program:
         """The first variable that counts neither placements nor evictions."""
         return len(self.classes) + len(self.victims.values)
 
+    def may_use(self, types: Bools) -> Bools:
+        """Return which pending variables may use any of some node types."""
+        by_region: Bools = np.asarray((self.allowed & types).any(axis=1))
+        return by_region[self.region]
+
 
 @collection_paused()
 def build_program(model: ArrayModel) -> Program:
@@ -225,7 +230,7 @@ class _Packer:
             rule_limit=np.array([min(counter.limit, MAX_LIMIT) for counter in counters], dtype=np.int64),
             rule_key=np.array([counter.key for counter in counters], dtype=np.int64),
             fixed_counts=self._fixed_counts(type_of, n_types),
-            bins=build_bins(model, self._first_classes, n_variables, type_of, node_of_type),
+            bins=build_bins(model, self._first_classes, n_variables, type_of, node_of_type.astype(np.int64)),
             unavoidable_cost=unavoidable_cost,
             tier_granularity=_tier_granularity(model),
         )

@@ -3,8 +3,8 @@
 The relaxation lets each node take a convex combination of *patterns*, the sets of pods that fit it. For each
 tier it first solves the cheaper *linear form*, in which pods are divisible, and then the pattern form
 (`master`). An *iteration* solves the master over the known columns, and then *prices*: a knapsack for each
-node type finds new columns, and gives a `DualBound`. Dives (`rounding`) turn the fractional solution into
-assignments, and `integer_form` branches.
+node type finds new columns, and gives a `DualBound`. `integer_programs` turn the fractional solution into
+assignments, and branch.
 
 A tier is identified by `given`, the costs of the tiers above it, and `cost` is the best plan's cost in it.
 Three numbers, all in units of the tier's cost, steer the work:
@@ -25,16 +25,14 @@ from typing import TYPE_CHECKING, Final, TypeVar
 import numpy as np
 
 from ..deadline import peek_clock
-from .integer_form import MAX_PAIRS, IntegerForm, count_pairs
+from .integer_programs import IntegerPrograms
 from .linear_master import LinearMaster
 from .pattern_master import PatternMaster
 from .program import build_program
-from .rounding import DiveResult, DiveStyle, counts_of, dive, from_counts, from_pairs, from_patterns
+from .rounding import counts_of, from_pairs
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-
-    from ortools.sat.python.cp_model import CpSolver
 
     from ...framework.definitions.arrays import Ints
     from ..arrays.model import ArrayModel, Assignment
@@ -70,21 +68,15 @@ _MIN_RELATIVE_GAIN: Final = 1e-3
 _TOLERANCE: Final = 0.05
 # The share of its value by which a tier's first bound may fall short of the linear form's optimum.
 _FIRST_BOUND: Final = 0.02
-# A master is worth a dive once its distance is below this share of the plan's gap, or after some
+# A master can guide a plan once its distance is below this share of the plan's gap, or after some
 # iterations.
 _NEARLY_SOLVED: Final = 0.15
-_ITERATIONS_BEFORE_DIVE: Final = 12
+_MAX_UNSOLVED_ITERATIONS: Final = 12
 # The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
 _LAG: Final = 0.25
 _LAG_ITERATIONS: Final = 12
 # With fewer node types, local search is as quick as rounding the linear form.
 _MIN_ROUNDED_TYPES: Final = 500
-# The styles of successive dives. Small steps are slow, but seldom exceed the cost of a tier above. After a
-# better solution, the same style is repeated.
-_DIVES: Final = (
-    *map(DiveStyle, (250, 120, 60, 100_000, 30)),
-    *(DiveStyle(nodes, step=0.08) for nodes in (130, 50, 100, 30, 250)),
-)
 
 
 @dataclass
@@ -97,8 +89,8 @@ class _TierSearch:
     ----------
     iterations, idle : int
         The iterations of the current form, and those since progress.
-    dives, dived_at : int
-        The position of the next style in `_DIVES`, and the plan's cost at the last dive.
+    first_cost : int
+        The plan's cost when the pattern form was first `solved`.
     estimate : float
         The best bound if all knapsacks were solved to optimality.
     """
@@ -107,11 +99,9 @@ class _TierSearch:
     patterns: PatternMaster | None = None
     iterations: int = 0
     idle: int = 0
-    dives: int = 0
-    dived_at: int = 0
+    first_cost: int = 0
     estimate: float = -math.inf
-    plateau: DiveResult | None = None  # a feasible result of the plan's cost, from which the next dive starts
-    for_dives: PatternMaster | None = None  # a copy of the pattern form, once that can guide dives
+    solved: PatternMaster | None = None  # a copy of the pattern form, once that can guide plans
     rounded: Ints | None = None  # the linear form's solution in whole pods, once that is nearly optimal
 
     @property
@@ -137,6 +127,7 @@ class NodeRelaxation:
     def __init__(self, model: ArrayModel, kernel: Kernel, seed: int) -> None:
         self.model = model
         self._kernel = kernel
+        self._seed = seed
         self._random = np.random.default_rng(seed)
         self.program = build_program(model)
         self._searches: dict[int, _TierSearch] = {}
@@ -211,10 +202,10 @@ class NodeRelaxation:
             self._iterate(search, deadline, overrun or deadline)
             is_solved = search.distance <= _NEARLY_SOLVED * max(cost - search.estimate, 1)
             is_guide = (
-                is_solved or search.iterations >= _ITERATIONS_BEFORE_DIVE or self._has_converged(search)
+                is_solved or search.iterations >= _MAX_UNSOLVED_ITERATIONS or self._has_converged(search)
             )
             if search.patterns is not None and is_guide:
-                search.for_dives = search.patterns.copy()
+                search.solved, search.first_cost = search.patterns.copy(), search.first_cost or cost
             if search.patterns is None and self.has_first_bound(given):
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
@@ -232,11 +223,16 @@ class NodeRelaxation:
         )
 
     def lags_behind(self, given: Sequence[int], cost: int) -> bool:
-        """Whether dives have narrowed a plan's gap so far that the bound may account for much of the rest."""
-        if not self.can_dive(given) or (search := self._searches[len(given)]).iterations >= _LAG_ITERATIONS:
+        """Whether a plan's gap has narrowed so far that the bound may account for much of the rest."""
+        if (
+            not self.solved_master(given)
+            or (search := self._searches[len(given)]).iterations >= _LAG_ITERATIONS
+        ):
             return False
         master, bound = search.master, self.bound(given)
-        return bool(search.dives) and master.objective + master.violation > bound + _LAG * (cost - bound)
+        return cost < search.first_cost and master.objective + master.violation > bound + _LAG * (
+            cost - bound
+        )
 
     def can_round(self, given: Sequence[int]) -> bool:
         """Whether a tier's linear form has a new solution in which capacity is scarce."""
@@ -251,67 +247,22 @@ class NodeRelaxation:
             return None
         return from_pairs(self.model, self.program, search.linear.is_relevant, pairs, plan)
 
-    def can_dive(self, given: Sequence[int]) -> bool:
-        """Whether a tier's pattern form is solved well enough to guide a dive."""
-        search = self._searches.get(len(given))
-        return search is not None and search.for_dives is not None and search.for_dives.given == tuple(given)
-
-    def dive(
-        self, given: Sequence[int], cost: int, plan: Assignment, deadline: Deadline
-    ) -> Assignment | None:
-        """Dive from a plan with some nodes freed; return an assignment that may be better, or None.
-
-        A result that violates rows is returned too, since local search may repair it. A feasible one that
-        only equals the plan's cost is where the next dive starts, so that dives do not repeat themselves.
-        """
-        search = self._searches[len(given)]
-        if (master := search.for_dives) is None:  # another thread has just changed the costs above
-            return None
-        has_improved = cost < search.dived_at
-        number = search.dives - 1 if has_improved else search.dives  # repeat a style that succeeded
-        search.dives = number + 1
-        search.dived_at = cost
-        if (plateau := search.plateau) is None or round(plateau.cost) != cost:
-            start = master.patterns_of(*counts_of(self.model, self.program, plan))
-        else:
-            start = plateau.patterns
-        result = dive(master, start, cost, _DIVES[number % len(_DIVES)], self._random, deadline)
-        if result is None:
-            return None
-        is_cheaper = result.cost <= cost - 0.5
-        if result.violation < _TOLERANCE and not is_cheaper:
-            search.plateau = result
-            return None
-        search.plateau = None
-        return from_patterns(self.model, master, result.patterns, plan)
-
-    def branch(
-        self, given: Sequence[int], cost: int, plan: Assignment, solver: CpSolver
-    ) -> tuple[int | None, Assignment | None, bool]:
-        """Return the result of `IntegerForm.solve`, with the solution as an assignment."""
-        form = IntegerForm(self.program, given)
-        bound, counts, complete = form.solve(cost, solver)
-        if counts is None:
-            return bound, None, complete
-        return bound, from_counts(self.model, self.program, form.is_relevant, counts, plan), complete
+    def solved_master(self, given: Sequence[int]) -> PatternMaster | None:
+        """Return a copy of a tier's pattern form that no thread changes, once it is nearly solved."""
+        master = search.solved if (search := self._searches.get(len(given))) else None
+        return master if master and master.given == tuple(given) else None
 
     @cached_property
-    def integer_size(self) -> int:
-        """The most pairs of a class and a node type in an integer form that is solved."""
-        return min(count_pairs(self.program, self.program.upper), MAX_PAIRS)
-
-    def can_branch(self, given: Sequence[int]) -> bool:
-        """Whether a tier has started, and its integer form is small enough."""
-        if not self.has_started(given):
-            return False
-        return count_pairs(self.program, self._searches[len(given)].linear.upper) <= MAX_PAIRS
+    def integer_programs(self) -> IntegerPrograms:
+        """The integer programs, which start from a `solved_master`."""
+        return IntegerPrograms(self.model, self.program, self._seed)
 
     def _new_master(self, form: type[_Form], given: Sequence[int], start: Assignment) -> _Form:
         seed = int(self._random.integers(2**32))
         return form(self.program, given, self._kernel, seed, counts_of(self.model, self.program, start))
 
     def _search_of(self, given: tuple[int, ...], start: Assignment) -> _TierSearch:
-        """Return a tier's search. If the costs above have changed, its iterations and dives count from 0."""
+        """Return a tier's search. If the costs above have changed, its iterations count from 0."""
         if not self.has_started(given):
             linear = self._new_master(LinearMaster, given, start)
             # What is scarce for an open tier above is scarce here too, so its dual values are a good start.

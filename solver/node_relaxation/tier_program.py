@@ -136,6 +136,17 @@ class TierProgram:
         entries = np.vstack((program.fixed_counts.values, new_entries))
         return capacity, group_by(np.append(old_types, types.repeat(n_rules)), entries, program.n_types)
 
+    def activity_range(self, variables: Bools) -> tuple[Ints, Ints]:
+        """Return bounds on what some variables can add to each row other than a capacity."""
+        is_used = variables[self.term_variable] & (self._span_start < self.program.first_capacity_row)
+        amounts = (self.program.coefficients * self.upper[self.term_variable] * is_used).astype(np.int64)
+        changes = np.zeros((2, len(self.program.limit) + 1), dtype=np.int64)
+        side = (amounts > 0).astype(np.int64)
+        np.add.at(changes, (side, self._span_start), amounts)
+        np.subtract.at(changes, (side, self._span_end), amounts)
+        lowest, highest = changes.cumsum(axis=1)[:, :-1]
+        return lowest, highest
+
     def _fix_variables(self, limits: FloatVector) -> Bools:
         """Fix evictions and auxiliary variables at zero if they have a positive term in a closed row.
 

@@ -14,7 +14,7 @@ from ...models.tiers import FALLBACK
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
-from .relaxation_methods import ColumnGeneration, Dive, IntegerProgram, Rounding
+from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
 
@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 # The integer program's `Method.time_weight`, whose default is 1: in rounds with gangs and victims, in rounds
 # with gangs and no victims, and in all others.
-_SHARE_FOR_PREEMPTING_GANGS: Final = 20.0
+_SHARE_FOR_PREEMPTING_GANGS: Final = 10.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
 # The time for a first solution while greedy's plan is missing, so that it can beat that in every tier. It
@@ -115,7 +115,7 @@ class RelaxedRound(RelaxedProblem):
         return [
             Rounding(self, share=4.0),
             ColumnGeneration(self, share=3.0, urgent=True),
-            Dive(self, share=4.0),
+            Patterns(self, share=8.0),
             IntegerProgram(self, share=integer_share),
         ]
 

@@ -1,6 +1,6 @@
 """The search methods for custom tiers in rounds that are too large for CP-SAT to go first.
 
-A linear tier (`arrays.node_costs`) gets bounds and dives from the node relaxation, and relocations from the
+A linear tier (`arrays.node_costs`) gets bounds and plans from the node relaxation, and relocations from the
 search for preferences (`scores`). Any tier gets a few plans that regroup the placed pods.
 """
 
@@ -25,7 +25,7 @@ from ..kernel.compiler import load_kernel
 from ..node_relaxation.relaxation import NodeRelaxation
 from ..ordering.decoding import apply_and_fill, salvage
 from ..plans.apply import new_allocations
-from .relaxation_methods import ColumnGeneration, Dive
+from .relaxation_methods import ColumnGeneration, Patterns
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method
 
@@ -83,7 +83,7 @@ class LinearTiers(RelaxedProblem):
 
     def methods(self) -> list[Method]:
         """Return the methods of the relaxation."""
-        return [ColumnGeneration(self, share=3.0, urgent=True), Dive(self, share=4.0)]
+        return [ColumnGeneration(self, share=3.0, urgent=True), Patterns(self, share=4.0)]
 
     def has_model_for(self, tier: int) -> bool:
         """Whether the tier is linear."""
@@ -130,7 +130,7 @@ class LinearTiers(RelaxedProblem):
         state.add_bound(name, value, state.values_above(tier), source)
 
     def adopt(self, tier: int, hint: Assignment, deadline: Deadline) -> None:
-        """Offer the plan that comes closest to a dive's solution."""
+        """Offer the plan that comes closest to the relaxation's solution."""
         offer_assignment(self.state, self._models[tier][0].model, hint, tier)
 
 

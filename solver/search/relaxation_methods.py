@@ -1,7 +1,7 @@
 """The search methods that use the node relaxation, for `solve` and the planners.
 
-`ColumnGeneration` raises bounds. `Rounding` and `Dive` make its fractional solutions whole. `IntegerProgram`
-solves the *integer form*, the same program with integer variables. They reach the search
+`ColumnGeneration` raises bounds. `Rounding` and `Patterns` make its fractional solutions whole.
+`IntegerProgram` solves the *integer form*, the same program with integer variables. They reach the search
 through a `RelaxedProblem`. `given` holds the costs above a tier, and `cost` is the best plan's cost in it.
 
 As for every `Method`, `run` returns whether another turn on the tier may gain. The methods compute within
@@ -13,10 +13,8 @@ from __future__ import annotations
 
 import math
 from collections import Counter, defaultdict
-from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ..backends.cpsat import new_solver
 from ..deadline import Deadline
 from ..kernel.compiler import is_compiling
 from ..plans.bound import Source
@@ -31,11 +29,15 @@ if TYPE_CHECKING:
 
 # Seconds of a first turn on the integer form, and more for each variable.
 _INTEGER_BUDGET: Final = 1.0
-_BUDGET_PER_VARIABLE: Final = 8e-4
+_BUDGET_PER_VARIABLE: Final = 4e-4
 # Variables up to which branching often closes a tier within its first turn.
 _SMALL_FORM: Final = 10_000
-# A dive ignores its turn's deadline, and may take this share of the search's remaining time.
-_DIVE_SHARE: Final = 0.7
+# Beyond this many, it cannot close a gap in useful time.
+_LARGEST_FORM: Final = 40_000
+# A finished turn gives a cut, with which another may prove more. This many are tried.
+_CUT_TURNS: Final = 3
+# A program ignores its turn's deadline, and may take this share of the search's remaining time.
+_PROGRAM_SHARE: Final = 0.7
 # So may an iteration of column generation, which gives no bound if it is cut short.
 _ITERATION_SHARE: Final = 0.3
 # Bounds go first only while the time left exceeds this share of the time spent on them.
@@ -99,7 +101,7 @@ class ColumnGeneration(RelaxedMethod):
         )
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether the tier lacks a first bound, or its bound lags behind the dives."""
+        """Whether the tier lacks a first bound, or its bound lags behind the plan."""
         if not self._urgent:
             return False
         if (relaxation := self._problem.relaxation(tier)) is None:
@@ -163,10 +165,10 @@ class Rounding(RelaxedMethod):
         return False
 
 
-class Dive(RelaxedMethod):
-    """Round the relaxation's solution, a few nodes at a time. A dive cannot be resumed, so it may overrun."""
+class Patterns(RelaxedMethod):
+    """Choose patterns for some nodes at a time. A program cannot be resumed, so it may overrun."""
 
-    name = "dive"
+    name = "patterns"
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Adopt solutions until the tier is closed. The turn goes on for as long as they gain."""
@@ -181,7 +183,7 @@ class Dive(RelaxedMethod):
             if not is_open or not self.applies(tier) or (not has_gained and deadline.expired):
                 break
             lowest_cost = min(lowest_cost, costs[tier])
-        # If nodes hold many small pods, dives never gain, and local search needs the time.
+        # If nodes hold many small pods, this never gains, and local search needs the time.
         self.time_weight = self._share / (1 if state.turn.plans or state.tally(self.name).plans else 3)
         return True
 
@@ -189,23 +191,27 @@ class Dive(RelaxedMethod):
         """Whether the relaxation has a solution for the tier."""
         if (relaxation := self._problem.relaxation(tier)) is None:
             return False
-        return relaxation.can_dive(self._problem.costs(tier)[:-1])
+        return relaxation.solved_master(self._problem.costs(tier)[:-1]) is not None
 
     def exclusion_key(self, tier: int) -> Hashable:
-        """Let several threads dive, each on its own copy of the master, once a dive has gained."""
+        """Let several threads work, each on its own copy of the master, once one has gained."""
         return object() if self.state.tally(self.name).plans else self
 
     def _solution(self, tier: int) -> Assignment | None:
-        *given, cost = self._problem.costs(tier)
-        plan = self._problem.assignment(tier)
-        relaxation = self._relaxation(tier)
-        deadline = self.state.deadline.fraction(_DIVE_SHARE)
+        costs, plan, relaxation = (
+            self._problem.costs(tier),
+            self._problem.assignment(tier),
+            self._relaxation(tier),
+        )
+        if (master := relaxation.solved_master(costs[:-1])) is None:
+            return None
+        programs, deadline = relaxation.integer_programs, self.state.deadline.fraction(_PROGRAM_SHARE)
         with search_lock_released():
-            return relaxation.dive(given, cost, plan, deadline)
+            return programs.improve(master, costs, plan, deadline)
 
 
 class IntegerProgram(RelaxedMethod):
-    """Branch and cut on the whole integer form. It matters most if pods come in gangs."""
+    """Branch and cut on the integer form. It matters most if pods come in gangs."""
 
     name = "integer program"
 
@@ -215,41 +221,43 @@ class IntegerProgram(RelaxedMethod):
         self._turns: Counter[tuple[int, ...]] = Counter()
         self._too_short: dict[tuple[int, ...], float] = defaultdict(float)
 
+    def _size(self, tier: int) -> float:
+        """Return the number of variables of a tier's integer form; infinite until its LP is solved."""
+        relaxation = self._problem.relaxation(tier)
+        master = relaxation and relaxation.solved_master(self._problem.costs(tier)[:-1])
+        return relaxation.integer_programs.size(master.upper) if relaxation and master else math.inf
+
     def applies(self, tier: int) -> bool:
         """Whether the tier has a small integer form, and there is time for a longer turn than the last."""
-        if self.state.deadline.remaining < self._too_short[self.state.costs[:tier]]:
-            return False
-        relaxation = self._problem.relaxation(tier)
-        return relaxation is not None and relaxation.can_branch(self._problem.costs(tier)[:-1])
+        has_time = self.state.deadline.remaining >= self._too_short[self.state.costs[:tier]]
+        return has_time and self._size(tier) <= _LARGEST_FORM
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to run on the first open tier, gangs need domains, and the form is small."""
         if self._turns[self.state.costs[:tier]] or any(self.state.gaps()[:tier]):
             return False
-        relaxation = self._relaxation(tier)
-        has_domains = any(rows.kind == "quorum" for rows in relaxation.program.row_labels)
-        return has_domains and relaxation.integer_size <= _SMALL_FORM
+        return self._relaxation(tier).integer_programs.has_gangs and self._size(tier) <= _SMALL_FORM
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""
-        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * self._relaxation(tier).integer_size
+        return _INTEGER_BUDGET + _BUDGET_PER_VARIABLE * min(self._size(tier), _LARGEST_FORM)
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
-        *given, cost = self._problem.costs(tier)
-        plan = self._problem.assignment(tier)
-        relaxation = self._relaxation(tier)
-        state, above = self.state, self.state.costs[:tier]
-        seconds = min(max(deadline.remaining, 2 * self._too_short[above]), state.deadline.remaining)
-        solver = new_solver(
-            replace(state.options, workers=1, seed=state.options.seed ^ self._turns[above]), seconds
+        costs, plan, relaxation = (
+            self._problem.costs(tier),
+            self._problem.assignment(tier),
+            self._relaxation(tier),
         )
-        solver.parameters.max_deterministic_time = math.inf  # `new_solver` sets this limit for one worker
+        if (master := relaxation.solved_master(costs[:-1])) is None:
+            return True
+        state, above, programs = self.state, self.state.costs[:tier], relaxation.integer_programs
+        seconds = min(max(deadline.remaining, 2 * self._too_short[above]), state.deadline.remaining)
         self._turns[above] += 1
         with search_lock_released():
-            bound, solution, complete = relaxation.branch(given, cost, plan, solver)
+            bound, solution, complete = programs.branch(master, costs, plan, seconds, state.deadline)
         self._too_short[above] = 0 if complete else seconds
         if bound is not None:
-            self._add_bound(tier, given, bound, Source.INTEGER_FORM)
+            self._add_bound(tier, costs[:-1], bound, Source.INTEGER_FORM)
         self._adopt(tier, solution)
-        return not complete
+        return not complete or (programs.has_gangs and self._turns[above] < _CUT_TURNS)

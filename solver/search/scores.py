@@ -25,7 +25,7 @@ class PreferenceMoves(Method):
         return state.is_large and (state.names[tier] == tiers.SCORES or linear_costs(state, tier) is not None)
 
     def is_urgent(self, tier: int) -> bool:
-        """Whether the tiers above are closed, so that its gain will last. Dives go first on a custom tier."""
+        """Whether the tiers above are closed, so that its gain lasts. Patterns go first on a custom tier."""
         return self.state.names[tier] == tiers.SCORES and not any(self.state.gaps()[:tier])
 
     def first_budget(self, tier: int) -> float:

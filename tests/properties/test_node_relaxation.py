@@ -1,6 +1,5 @@
 """No admissible plan beats a bound of the node relaxation, on tiny rounds of every constraint family."""
 
-from functools import partial
 from random import Random
 
 import numpy as np
@@ -13,7 +12,6 @@ from support.runners.kernels import ensure_compiled, model_of
 from support.sweeps import few_or_all
 
 from kubestow.solver.arrays.decoding import assignment_of
-from kubestow.solver.backends.cpsat import new_solver
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.node_relaxation.integer_form import IntegerForm
@@ -22,7 +20,7 @@ from kubestow.solver.node_relaxation.pattern_master import PatternMaster
 from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
 from kubestow.solver.node_relaxation.rounding import counts_of
-from kubestow.solver.options import SolveOptions
+from kubestow.solver.node_relaxation.tier_program import TierProgram
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.work import metering
 
@@ -110,11 +108,39 @@ def test_no_admissible_plan_beats_a_bound(make, seed):
 def test_no_admissible_plan_beats_the_integer_form(make, seed):
     model = model_of(make(seed))
     plans, program = admissible_costs(model), build_program(model)
-    solver = partial(new_solver, SolveOptions(workers=1))
+    all_types = np.ones(program.n_types, dtype=bool)
     for tier in bounded_tiers(model):
         for limits in limits_above(plans, tier, Random(seed)):
             cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
             with metering():
-                bound, _, complete = IntegerForm(program, limits).solve(cost + 2, solver(10))
+                bound, _, complete = IntegerForm(
+                    TierProgram(program, limits), [*limits, cost + 2], all_types
+                ).solve(10, seed=0)
             assert complete
             assert program.unavoidable_cost[tier + 1] <= bound <= cost, f"tier {tier}, given {limits}"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("make", ROUNDS)
+@pytest.mark.parametrize("seed", SEEDS[: few_or_all(2, 100)])
+@retry_until_applicable
+def test_no_admissible_plan_beats_the_integer_form_of_some_nodes_with_cuts_for_the_others(make, seed):
+    model, random, kernel = (
+        model_of(make(seed)),
+        np.random.default_rng(seed),
+        ensure_compiled(relaxation_kernel),
+    )
+    plans, program, start = admissible_costs(model), build_program(model), assignment_of(model, Outcome())
+    prices = []  # of every tier so far
+    for tier in bounded_tiers(model):
+        for limits in limits_above(plans, tier, Random(seed)):
+            cost = min(costs[tier] for costs in plans if costs[:tier] == limits)
+            master = PatternMaster(program, limits, kernel, seed, counts_of(model, program, start))
+            for _ in range(3):
+                master.approach_optimum(1_000, random, NEVER)
+            prices += [master.prices.copy(), random.choice([0, 0, 0.5, 1, 3], len(master.prices))]
+            cuts = [master.cut(each, 100_000, NEVER) for each in prices[-8:]]
+            types = random.random(program.n_types) < 0.4
+            with metering():
+                result = IntegerForm(master.tier_program, [*limits, cost + 2], types, cuts).solve(10, seed=0)
+            assert result.bound <= cost, f"tier {tier}, given {limits}"

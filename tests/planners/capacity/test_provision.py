@@ -290,14 +290,14 @@ METHODS = [
     ("local search",),
     ("round",),
     ("CP-SAT",),
-    pytest.param(("node relaxation", "dive", "integer program"), marks=pytest.mark.slow),
+    pytest.param(("node relaxation", "patterns", "integer program"), marks=pytest.mark.slow),
 ]
 
 
 @pytest.mark.parametrize("names", METHODS, ids=str)
 @pytest.mark.parametrize("seed", [*CHOSEN_SEEDS, *seeds(few=5, full=201, first=74)])
 def test_each_method_alone_respects_the_exhaustive_optimum(seed, names, monkeypatch):
-    if "dive" in names:
+    if "patterns" in names:
         compile_all()
     restrict_methods(monkeypatch, *names)
     round_ = tiny_purchase(seed)

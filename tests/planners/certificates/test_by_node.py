@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 from support.docs.import_graph import graph, reachable
-from support.generators.device_shares import tiny_shares
+from support.generators.device_shares import tiny_common_claims, tiny_shares
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limits
 from support.generators.group_trees import tiny_trees
@@ -51,7 +51,7 @@ from kubestow.solver.work import metering
 # Generators of tiny rounds.
 FAMILIES = (
     *(tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_guards, tiny_limits, tiny_quotas),
-    *(tiny_gated, tiny_profiled, tiny_shares, tiny_trees, tiny_volumes, tiny_wholes),
+    *(tiny_gated, tiny_profiled, tiny_shares, tiny_trees, tiny_volumes, tiny_wholes, tiny_common_claims),
 )
 # Seeds take turns to weigh pods in these ways; "" counts each pod as 1.
 WEIGHTINGS = ("", "gangs", "", "cpu", "")

@@ -4,11 +4,20 @@ from dataclasses import replace
 
 import pytest
 from support.assertions.plans import OPTIONS
-from support.generators.device_shares import gpu_node, pod_with_share, random_shares, round_of, running_share
+from support.generators.device_shares import (
+    gpu_node,
+    pod_with_share,
+    random_shares,
+    round_of,
+    running_share,
+    users_of_share,
+)
 from support.runners.kernels import model_of
 from support.runners.search_params import only_methods, set_search_parameters
 
+import kubestow as ks
 from kubestow.solver.api import solve, solve_greedy
+from kubestow.solver.arrays.card_packing import pack
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod
 
@@ -73,3 +82,45 @@ def test_a_round_of_forty_pods_is_proven_and_beats_greedy():
     snapshot = random_shares(4, nodes=6, pods=40, devices=3, cpu=("8", "16"))
     [(value, bound)] = placements(snapshot)
     assert value == bound > solve_greedy(snapshot).tiers[0].value
+
+
+def checked_tiers(snapshot, **options):
+    """Return the value and the proof of each tier that is not 0, of a proven plan that `check` accepts."""
+    solution = ks.solve(snapshot, work_limit=3, **options)
+    assert all(tier.proven for tier in solution.plan.tiers)
+    assert ks.check(solution, snapshot).to_dict()["holds"]
+    return [(tier.value, tier.proof) for tier in solution.plan.tiers if tier.value]
+
+
+def test_claim_of_two_victims_is_released_only_if_both_leave():
+    snapshot = round_of(
+        gpu_node("a", "1000"),
+        users_of_share(["old1", "old2"], "800", 0, "a", ["g0"]),
+        pod_with_share("new", "400", priority=10),
+    )
+    assert checked_tiers(snapshot) == [(1, "counted"), (2, "certified")]
+
+
+def test_claim_of_two_pending_pods_takes_one_share_on_their_common_node():
+    pairs = [users_of_share([f"p{k}a", f"p{k}b"], "600", 0) for k in range(3)]
+    assert checked_tiers(round_of(gpu_node("a", "1000"), gpu_node("b", "1000"), *pairs)) == [(4, "certified")]
+
+
+def test_victims_on_different_cards_do_not_free_one_share_together():
+    """The node has 1,200 free, but each card must lose both of its holders."""
+    running = [running_share(f"old{k}", "a", f"g{k // 2}", "300", cpu="100m") for k in range(6)]
+    pending = [pod_with_share(f"new{milli}", milli, priority=10) for milli in ("750", "800")]
+    snapshot = round_of(gpu_node("a", *["1000"] * 3), *running, *pending)
+    assert checked_tiers(snapshot) == [(2, "counted"), (4, "certified")]
+
+
+@pytest.mark.parametrize("version, bound", [("1.35", 2), ("1.36", 1)])
+def test_bound_lets_a_request_repeat_a_card_only_if_the_release_does(version, bound):
+    pods = pod_with_share("a", "1000"), pod_with_share("b", "500", count=2)
+    snapshot = replace(round_of(gpu_node("x", "1000", "1000"), *pods), kube_version=version)
+    assert placements(snapshot)[0][1] == bound
+
+
+def test_packing_backtracks_if_best_fit_fails():
+    assert pack([10, 10], [(size, 1) for size in (5, 4, 3, 3, 3, 2)]) == [1, 2, 1, 2, 2, 1]
+    assert pack([10, 10], [(6, 2), (5, 1)]) is None

@@ -176,10 +176,10 @@ def test_a_counter_with_colliding_domains_counts_as_a_list_does(seed):
     for _ in range(200):
         if len(pod_nodes) == N_APART or (pod_nodes and random.random() < 0.3):
             vacated = pod_nodes.pop(random.randrange(len(pod_nodes)))
-            excess += add_to_counter(state, counter, vacated, matching=-1, carriers=-1)
+            excess += add_to_counter(state, counter, vacated, matching=-1, carriers=-1, late=0)
         else:
             pod_nodes.append(random.choice(candidates))
-            excess += add_to_counter(state, counter, pod_nodes[-1], matching=1, carriers=1)
+            excess += add_to_counter(state, counter, pod_nodes[-1], matching=1, carriers=1, late=0)
         for candidate in candidates:
             cell = find_cell(state, counter, domain_of_node[candidate])
             assert state.cells[cell, MATCHING] == pod_nodes.count(candidate)

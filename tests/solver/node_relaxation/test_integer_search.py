@@ -1,6 +1,5 @@
 """The searches on the integer form, mostly on racks that hold one and a half gangs each."""
 
-from functools import partial
 from unittest.mock import Mock
 
 import numpy as np
@@ -10,10 +9,12 @@ from support.runners.kernels import ensure_compiled, model_of
 
 from kubestow.solver.arrays.decoding import assignment_of
 from kubestow.solver.arrays.model import OUT
-from kubestow.solver.backends.cpsat import new_solver
-from kubestow.solver.deadline import Deadline
+from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
+from kubestow.solver.node_relaxation.integer_form import IntegerForm
+from kubestow.solver.node_relaxation.program import build_program
 from kubestow.solver.node_relaxation.relaxation import NodeRelaxation
+from kubestow.solver.node_relaxation.tier_program import TierProgram
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.search.relaxation_methods import IntegerProgram
@@ -29,8 +30,6 @@ RACKS = cluster(
 
 EMPTY_PLAN_COST = 6  # the first tier's cost is the number of pods that stay pending
 FIRST_TIER = ()  # a tier is identified by the costs of the tiers above it
-
-solver_for = partial(new_solver, SolveOptions(workers=1))
 
 
 @pytest.fixture
@@ -56,7 +55,8 @@ def racks_of_gangs(model, assignment):
 
 def test_branching_proves_what_the_master_cannot(started):
     model, empty, relaxation = started
-    bound, hint, complete = relaxation.branch(FIRST_TIER, EMPTY_PLAN_COST, empty, solver_for(seconds=5))
+    master = relaxation.solved_master(FIRST_TIER)
+    bound, hint, complete = relaxation.integer_programs.branch(master, [EMPTY_PLAN_COST], empty, 5, NEVER)
     assert relaxation.bound(FIRST_TIER) == 0  # the master may put half a gang in each rack
     assert (bound, complete) == (2, True)
     assert racks_of_gangs(model, hint) == [(OUT, OUT), (0, 0), (1, 1)]
@@ -70,10 +70,9 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(zone_cpu
         [node(f"n{k}", cpu=str(cpu), zone=f"z{k}") for k, cpu in enumerate(zone_cpus)],
         [pod(f"p{k}").req(cpu="1").label(app="web").spread("zone", max_skew=max_skew) for k in range(n_pods)],
     )
-    model = model_of(snapshot)
-    relaxation = NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
-    empty = assignment_of(model, Outcome())
-    bound, _, complete = relaxation.branch(FIRST_TIER, n_pods, empty, solver_for(seconds=5))
+    program = build_program(model_of(snapshot))
+    form = IntegerForm(TierProgram(program, FIRST_TIER), [n_pods], np.ones(program.n_types, dtype=bool))
+    bound, _, complete = form.solve(seconds=5, seed=0)
     # No zone can exceed the smallest by more than the skew.
     placeable = sum(min(cpu, min(zone_cpus) + max_skew) for cpu in zone_cpus)
     assert (bound, complete) == (max(n_pods - placeable, 0), True)
@@ -82,16 +81,16 @@ def test_bound_is_exact_if_capacity_limits_the_rise_of_a_spread_minimum(zone_cpu
 def test_unfinished_turns_double_their_time_and_stop_when_less_is_left():
     turns = []
 
-    def branch(_given, _cost, _plan, solver):
-        turns.append((solver.parameters.max_time_in_seconds, solver.parameters.random_seed))
-        charge(turns[-1][0])
+    def branch(_master, _costs, _plan, seconds, _deadline):
+        turns.append(seconds)
+        charge(seconds)
         return None, None, False
 
     with metering():
         problem = Mock(state=Mock(costs=(1,), options=SolveOptions(), deadline=Deadline.after(10)))
         problem.costs.return_value = (1,)
-        problem.relaxation.return_value.branch = branch
+        problem.relaxation.return_value.integer_programs = Mock(branch=branch, size=lambda _: 1)
         method = IntegerProgram(problem, share=1)
         while method.applies(0):
             method.run(0, Deadline.after(1))
-    assert [(round(seconds), seed) for seconds, seed in turns] == [(1, 0), (2, 1), (4, 2)]
+    assert list(map(round, turns)) == [1, 2, 4]

@@ -1,15 +1,20 @@
-"""Dives on a round whose higher tiers have no slack."""
+"""Integer programs over patterns, on rounds whose higher tiers have no slack."""
 
 import numpy as np
 import pytest
 from support.runners.kernels import ensure_compiled, model_of
 
 import kubestow as ks
+from benchmarks.gate.campus import campus_cluster
+from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel import relaxation as relaxation_kernel
 from kubestow.solver.kernel import search as search_kernel
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation, rounding
+from kubestow.solver.node_relaxation.pattern_program import PatternProgram
+from kubestow.solver.node_relaxation.slots import SlotSizes
+from kubestow.solver.node_relaxation.spread_minima import SpreadMinima
 from kubestow.solver.work import metering
 
 pytestmark = pytest.mark.slow
@@ -21,39 +26,45 @@ def engines(shape):
     return local, relaxation.NodeRelaxation(model, ensure_compiled(relaxation_kernel), seed=0)
 
 
-def test_a_bound_lags_only_after_a_dive_and_close_to_the_plan():
+def test_bound_lags_only_once_the_plan_has_come_close():
     local, relaxed = engines("batch")
     with metering():
         local.construct(None, Deadline.after(0.2))
         costs, plan = local.best
         given, poor_cost = costs[: np.flatnonzero(costs)[-1]], 10_000
-        while not relaxed.can_dive(given):  # the master is still far from its optimum then
+        while not relaxed.solved_master(given):  # the master is still far from its optimum then
             relaxed.improve(given, poor_cost, plan, Deadline.after(1e-3), NEVER)
         good_cost = relaxed.bound(given) + 1
-        assert not relaxed.lags_behind(given, good_cost)
-        relaxed.dive(given, poor_cost, plan, NEVER)
     assert relaxed.lags_behind(given, good_cost)
-    assert not relaxed.lags_behind(given, poor_cost)
+    assert not relaxed.lags_behind(given, poor_cost - 1)
 
 
-def test_repairs_make_dives_feasible_and_never_worse(monkeypatch):
+@pytest.mark.parametrize("exact_nodes", [40, 100])
+def test_chosen_patterns_fit_their_nodes_and_keep_the_tiers_above(exact_nodes):
     local, relaxed = engines("batch")
-    starts = []
-    monkeypatch.setattr(relaxation, "dive", lambda *arguments: starts.append(arguments[:4]))
+    model, program = relaxed.model, relaxed.program
     with metering():
-        local.construct(None, Deadline.after(0.2))
+        local.construct(None, Deadline.after(0))
         costs, plan = local.best
-        last = np.flatnonzero(costs)[-1]
-        relaxed.improve(costs[:last], costs[last], plan, Deadline.after(2))
-        relaxed.dive(costs[:last], costs[last], plan, NEVER)
+        last = np.flatnonzero(costs)[-2]
+        relaxed.improve(costs[:last], costs[last], plan, Deadline.after(1))
+        master = relaxed.solved_master(costs[:last])
+        patterns = master.patterns_of(*rounding.counts_of(model, program, plan))
+        arguments = (
+            patterns.block >= 0,
+            costs[last] - 1,
+            SpreadMinima(model, program),
+            np.random.default_rng(0),
+        )
+        chosen, _ = PatternProgram(master, patterns, *arguments).solve(
+            SlotSizes(program), exact_nodes, 2, NEVER
+        )
+        hint = rounding.from_patterns(model, master, chosen, plan)
+        assert local.adopt(hint, costs[: last + 1], Deadline.after(0))  # without time for a repair
+    assert local.best.costs[: last + 1] < costs[: last + 1]
 
-    def results():
-        return [rounding.dive(*starts[0], np.random.default_rng(seed), NEVER) for seed in range(8)]
 
-    repaired = results()
-    monkeypatch.setattr(rounding, "_REPAIRS", ())
-    pairs = [(before, after) for before, after in zip(results(), repaired, strict=True) if before]
-    assert any(after.violation < 0.1 < before.violation for before, after in pairs)
-    for before, after in pairs:
-        assert after.cost + after.violation < before.cost + before.violation + 1
-        assert sorted(after.patterns.block) == sorted(relaxed.program.type_of_node)  # one for each node
+def test_campus_with_all_five_constraints_is_proven_down_to_its_last_placements():
+    methods = "local-search,node-relaxation,dive,integer-program"  # `dive` is the earlier name of `patterns`
+    plan = ks.solve(snapshot_of(campus_cluster(1, n_nodes=60)), work_limit=5, methods=methods).plan
+    assert [tier.name for tier in plan.tiers if "priority" in tier.name and not tier.proven] == []

@@ -92,3 +92,37 @@ def tiny_coupled_shares(seed):
         for k in range(rng.randint(0, len(zones)))
     ]
     return round_of(*gpu_nodes, *pending, *running)
+
+
+def users_of_share(names, milli, priority, node_name=None, devices=(), count=None, cpu="500m"):
+    """Return pods that use one claim, and that claim. They run if they have a node and its `devices`."""
+    name = f"of-{names[0]}"
+    share = {"shareID": f"share-{name}", "consumedCapacity": {"milli": milli}}
+    resource_claim = claim(
+        name,
+        request("r", count=len(devices) or count, capacity={"milli": milli}),
+        has=[("r", node_name, device, share) for device in devices],
+        at=node_name,
+        users=names if node_name else (),
+    )
+    pods = [pod_with_claims(each, name).req(cpu=cpu).priority(priority) for each in names]
+    return [*(each.on(node_name) if node_name else each for each in pods), resource_claim]
+
+
+def tiny_common_claims(seed):
+    """Return a tiny round with holders on several cards, in which a claim may have two users or two cards."""
+    rng = random.Random(f"common {seed}")
+    parts = [gpu_node("n0", "1000", "1000", cpu=rng.choice(("2", "3")))]
+    parts += [gpu_node("n1", "600", cpu="1")] * rng.randint(0, 1)
+    for k in range(2):
+        names, devices = (
+            [f"r{k}a", f"r{k}b"][: rng.randint(1, 2)],
+            rng.sample(["g0", "g1"], rng.choice((1, 1, 2))),
+        )
+        first, *others = users_of_share(names, rng.choice(("300", "500")), 0, "n0", devices)
+        parts.append([first.priority(rng.choice((0, 0, 15))), *others])
+    for k in range(rng.randint(2, 3)):
+        names = [f"p{k}a", f"p{k}b"][: 1 if k else rng.randint(1, 2)]
+        milli, cpu = rng.choice(("200", "400", "600", "800")), rng.choice(("500m", "1"))
+        parts.append(users_of_share(names, milli, rng.choice((10, 20)), count=rng.choice((1, 1, 2)), cpu=cpu))
+    return round_of(*parts)

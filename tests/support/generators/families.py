@@ -4,7 +4,7 @@ import pytest
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.rules.supported import unsupported
-from support.generators.device_shares import tiny_coupled_shares, tiny_shares
+from support.generators.device_shares import tiny_common_claims, tiny_coupled_shares, tiny_shares
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limits
 from support.generators.group_trees import tiny_trees
@@ -33,6 +33,7 @@ TINY = (
     tiny_coupled_shares,
     tiny_quotas,
     tiny_equivalent_gangs,
+    tiny_common_claims,
 )
 
 
