@@ -17,6 +17,7 @@ from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
 from ..models.memory import collection_paused
+from ..models.pod_reads import refining_classes
 from ..models.results.rebalance import GOALS
 from ..solver.failures import collecting_errors
 from ..solver.timetable import Timetable
@@ -52,6 +53,7 @@ if TYPE_CHECKING:
 MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def suggest(
@@ -112,6 +114,7 @@ def suggest(
     return Advice(with_notes_and_conditions(answer, notes, conditions))
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def what_if(
@@ -156,6 +159,7 @@ def what_if(
     )
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def drain(
@@ -223,6 +227,7 @@ def drain(
     return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def rebalance(
@@ -287,6 +292,7 @@ def rebalance(
     return _applicable_advice(answer, cluster, timetable, cluster.notes)
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def provision(
@@ -345,6 +351,7 @@ def provision(
     )
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def consolidate(

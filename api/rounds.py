@@ -23,6 +23,7 @@ from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
 from ..models.plan_model import VerdictCondition
+from ..models.pod_reads import refining_classes
 from ..planners.causes.evidence import contradictions, observations
 from ..planners.causes.root_cause import root_cause
 from ..planners.causes.summary import pending_causes, pending_summary
@@ -62,6 +63,7 @@ _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
 
 
+@refining_classes
 @with_search_keywords
 def solve(
     instance: Instance,
@@ -127,6 +129,7 @@ def solve(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
+@refining_classes
 def greedy(
     instance: Instance,
     *,
@@ -194,6 +197,7 @@ def compare(
 def compare(
     instance: Instance, *, against: str, progress: ProgressCallback | None = None, **search: Unpack[Search]
 ) -> Upgraded: ...
+@refining_classes
 @with_search_keywords
 def compare(
     instance: Instance,
@@ -332,6 +336,7 @@ def _read_placements(snapshot: Snapshot, placements: object) -> Placements | Pla
     raise KubestowError("placements: must be a path, a mapping of pods to nodes, a Cluster or a Solution")
 
 
+@refining_classes
 def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Traced:
     """Return every scheduling cycle of one greedy pass: rejections, scores and victims."""
     from ..framework.runs.trace import trace as trace_round
@@ -346,6 +351,7 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     return Traced(dict_with_notes(document, notes, conditions), cluster.name)
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def why(
@@ -396,6 +402,7 @@ def why(
     return made_from(Answer(dict_with_notes(document, notes, conditions)), cluster)
 
 
+@refining_classes
 @collecting_errors()
 def explain(
     instance: Instance,
@@ -442,6 +449,7 @@ def explain(
     return Answer(dict_with_notes(document, notes, conditions))
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def pending(
@@ -466,6 +474,7 @@ def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
     return full_name(cluster.snapshot, pod, namespace)
 
 
+@refining_classes
 @collecting_errors()
 @with_search_keywords
 def fit(

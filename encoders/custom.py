@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from functools import wraps
 from itertools import chain
 from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
+from ..framework.classes.guard import call_guarded
 from ..framework.index.real_names import overlay
 from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
@@ -18,6 +18,7 @@ from .terms import Terms
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
+    from ..framework.index.cluster import Cluster
     from ..models.tiers import CustomTier
     from .context import Context
     from .problem import PodClass, Problem, VictimClass
@@ -32,19 +33,19 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
     label = f"constraint {family.name}"
 
     def hook(function: Callable[..., Any], inactive_result: object) -> Callable[..., Any]:
+        def evaluate(problem: Problem, *arguments: object) -> object:
+            result = function(problem, *arguments)
+            return list(result) if inactive_result == () else result  # a generator raises only when read
+
+        evaluate.__name__ = getattr(function, "__name__", "a hook")
+        named = attributed(label, evaluate)
+
         def call(problem: Problem, *arguments: object) -> object:
             if not any(profile.filters(family.name) for profile in problem.cluster.profiles.values()):
                 return inactive_result
-            result = function(_as_its_filter_sees(problem), *arguments)
-            return list(result) if inactive_result == () else result  # a generator raises only when read
+            return _call_guarded(problem, lambda seen: named(seen, *arguments))
 
-        call.__name__ = getattr(function, "__name__", "a hook")
-        return attributed(label, call)
-
-    @wraps(family.encode)
-    def encode(ctx: Context) -> None:
-        problem = _as_its_filter_sees(ctx.problem)
-        family.encode(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
+        return call
 
     def couple_all(problem: Problem) -> list[Tie]:
         return [Tie(problem.classes, problem.victims)] if family.applies(problem) else []
@@ -60,7 +61,7 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
     return Family(
         family.name,
         hook(family.applies, False),
-        lambda ctx: _run_encoder(ctx, label, encode),
+        lambda ctx: _run_encoder(ctx, label, family.encode),
         limit=hook(family.limit, None),
         ties=hook(couple_all if family.ties is no_ties and not is_local else family.ties, ()),
         order_sensitive=hook(
@@ -71,9 +72,15 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
     )
 
 
-def _as_its_filter_sees(problem: Problem) -> Problem:
-    cluster = problem.cluster
-    return overlay(problem, cluster=cluster.for_custom_plugins()) if cluster.snapshot.real_names else problem
+def _call_guarded(problem: Problem, function: Callable[[Problem], Any]) -> Any:
+    """Call a user's function with the problem, in which it reads pods as a filter does."""
+
+    def call(cluster: Cluster) -> Any:
+        if cluster is problem.cluster:
+            return function(problem)
+        return function(overlay(problem, cluster=cluster, state=overlay(problem.state, cluster=cluster)))
+
+    return call_guarded(problem.cluster, call)
 
 
 def _relations_on_shared_nodes(problem: Problem, carriers: Iterable[PodClass]) -> Iterator[Relation]:
@@ -98,7 +105,8 @@ def tier_family(tier: CustomTier) -> Family:
 
     def encode(ctx: Context) -> None:
         if tier.encode is not None:
-            ctx.goal(tier.name, tier.sense, _as_terms(ctx, label, _run_encoder(ctx, label, tier.encode)))
+            expression = _run_encoder(ctx, label, tier.encode, is_guarded=tier.needs_guard)
+            ctx.goal(tier.name, tier.sense, _as_terms(ctx, label, expression))
 
     def ties(problem: Problem) -> list[Tie]:
         return [Tie(problem.classes, problem.victims)] if applies(problem) else []
@@ -106,11 +114,17 @@ def tier_family(tier: CustomTier) -> Family:
     return Family(tier.name, applies, encode, ties=ties)
 
 
-def _run_encoder(ctx: Context, label: str, encode: Callable[[Context], Any]) -> Any:
+def _run_encoder(
+    ctx: Context, label: str, encode: Callable[[Context], Any], *, is_guarded: bool = True
+) -> Any:
     """Call a user's encoder, validate what it adds to the model, and return its result."""
     model, proto = ctx.model, ctx.model.proto
     n_goals, n_constraints, n_variables = len(ctx.goals), len(proto.constraints), len(proto.variables)
-    result = attributed(label, encode)(ctx)
+
+    def run(problem: Problem) -> Any:
+        return attributed(label, encode)(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
+
+    result = _call_guarded(ctx.problem, run) if is_guarded else run(ctx.problem)
     if len(ctx.goals) > n_goals or proto.has_objective() or proto.has_floating_point_objective():
         raise ExtensionError(
             f"{label}: an encoder cannot call model.maximize, model.minimize or ctx.goal; "

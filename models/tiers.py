@@ -67,6 +67,11 @@ class CustomTier:
     before: str | None
     traits: Callable[..., Hashable] | None
 
+    @property
+    def needs_guard(self) -> bool:
+        """Whether its bound relies on classes that the user has not vouched for with `traits`."""
+        return self.encode is not None and self.traits is None
+
 
 CUSTOM_TIERS: dict[str, CustomTier] = {}
 """The custom tiers that are registered in this process, in order of registration."""

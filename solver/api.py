@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from ..models.pod_reads import refining_classes
 from ..models.progress import ignore_progress
 from .options import ProgressCallback, SolveOptions
 from .round_run import RoundRun, with_unmet
@@ -62,6 +63,7 @@ def solve(
     return solve_round(snapshot, options or SolveOptions(), progress, watch=watch).plan
 
 
+@refining_classes
 def solve_round(
     snapshot: Snapshot,
     options: SolveOptions,
@@ -104,6 +106,7 @@ def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
     return solve_greedy_round(snapshot, prefer).plan
 
 
+@refining_classes
 def solve_greedy_round(
     snapshot: Snapshot,
     prefer: str = "none",
@@ -139,6 +142,7 @@ def solve_both(
     return optimal.plan, greedy.plan
 
 
+@refining_classes
 def solve_both_rounds(
     snapshot: Snapshot,
     options: SolveOptions,

@@ -14,6 +14,7 @@ from ..instances.profiles import with_profiles
 from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
+from ..models.pod_reads import refining_classes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.rollouts import with_rollouts
@@ -129,6 +130,7 @@ def _options(run: Run) -> SolveOptions:
     )
 
 
+@refining_classes
 def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_seconds: float) -> Solved:
     """Run the run's scheduler, and build a row for each tier."""
     options = _options(run)

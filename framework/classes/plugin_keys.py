@@ -2,13 +2,12 @@
 
 - A static filter is asked about each pod, and pods with equal verdicts stay together.
 - Any other filter, and any tier, keeps pods apart by their owners and their whole spec. Replicas also part
-  if the code reads a field in which they differ, such as the name (`trials`).
+  once the code reads a field in which they differ, such as the name (`guard`).
 - A score plugin keeps pods apart by the fields that it reads.
 
 A built-in plugin whose registry entry does not restrict its reads is treated in the same way.
 """
 
-from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 from copy import copy
 from typing import TYPE_CHECKING, Final
@@ -17,12 +16,13 @@ from ...models.checkpoints import with_checkpoints
 from ...models.errors import ExtensionError
 from ...models.extensions import attributed
 from ...models.kubernetes.pod import Pod
+from ...models.pod_reads import IDENTITY, KNOWN_READS, Path
 from ...models.tiers import CUSTOM_TIERS
 from ..definitions.plugin_reads import unrestricted_plugins
 from ..definitions.status import Status
-from ..plugins import FACTORIES, FilterPlugin, ScorePlugin, StaticFilter
-from .trials import Trials
-from .watched import Path, PathValues
+from ..plugins import FACTORIES, FilterPlugin, StaticFilter
+from .guard import needs_guard
+from .watched import PathValues, Watch
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -33,63 +33,69 @@ _MAX_PAIRS: Final = 5_000_000
 
 
 def plugin_keys(cluster: "Cluster") -> list[Hashable] | None:
-    """Return a key for each pod of a cluster that has its built-in classes; None without such code."""
+    """Return a key for each pod of a cluster that has its built-in classes; None without such code.
+
+    It sets `cluster.known_reads` if the keys hold only while that code reads no further field.
+    """
     factories = [FACTORIES[name] for name in unrestricted_plugins() if name in FACTORIES]
     tiers = [] if cluster.snapshot.ignores_custom_tiers else list(CUSTOM_TIERS.values())
     if not (factories or tiers) or not cluster.profiles:
         return None
-    scratch = copy(cluster)
-    scratch.caches = {}  # their content depends on the classes
     whole_pods = _WholePodKeys(cluster.first_replica)
     whole_keys = [whole_pods.of(info.index, info.pod) for info in cluster.pods]
-    groups: dict[Hashable, list[int]] = defaultdict(list)
-    for info, key in zip(cluster.pods, whole_keys, strict=True):
-        groups[info.cls_ignoring_claims, key].append(info.index)
-    trials = Trials(scratch, list(groups.values()))
-
-    columns: list[list[Hashable]] = []
-    paths: set[Path] = set()
-    needs_whole_pods = bool(tiers)
-    for factory in factories:
-        args = next(iter(cluster.profiles.values())).args(factory.name)
-        reads = trials.reads_of_plugin(factory, args)
-        if issubclass(factory, StaticFilter):
-            plugin = factory(scratch.for_custom_plugins(), args)
-            columns.append(list(_verdict_keys(plugin, whole_keys, PathValues(reads))))
-        elif issubclass(factory, FilterPlugin):
-            needs_whole_pods = True
-        if issubclass(factory, ScorePlugin) or not issubclass(factory, StaticFilter):
-            paths |= reads
-    for tier in tiers:
-        if tier.traits is None:
-            paths |= trials.reads_of_tier(tier)
-        else:
-            columns.append(list(map(attributed(f"tier {tier.name}", tier.traits), cluster.pods)))
-    columns.append(list(map(PathValues(paths).of, cluster.pods)))
-    if needs_whole_pods:
+    filters = [factory for factory in factories if issubclass(factory, FilterPlugin)]
+    static_filters = [factory for factory in filters if issubclass(factory, StaticFilter)]
+    columns = [list(_verdict_keys(factory, cluster, whole_keys)) for factory in static_filters]
+    if tiers or static_filters != filters:
         columns.append(whole_keys)
+    for tier in tiers:
+        if tier.traits is not None:
+            columns.append(list(map(attributed(f"tier {tier.name}", tier.traits), cluster.pods)))
+    if any(map(needs_guard, factories)) or any(tier.needs_guard for tier in tiers):
+        paths = KNOWN_READS.get()
+        if paths is None or IDENTITY in paths:
+            return list(range(len(cluster.pods)))
+        cluster.known_reads = paths
+        columns.append(list(map(PathValues(paths).of, cluster.pods)))
     return list(zip(*columns, strict=True))
 
 
-def _verdict_keys(plugin: StaticFilter, whole_keys: list[Hashable], values: PathValues) -> Iterator[Hashable]:
-    """Yield a key of each pod's verdicts. `values` covers the fields that the filter reads."""
-    cluster = plugin.cluster
+def _verdict_keys(
+    factory: type[StaticFilter], cluster: "Cluster", whole_keys: list[Hashable]
+) -> Iterator[Hashable]:
+    """Yield a key of each pod's verdicts. Pods that agree in all fields read so far may share a call."""
+    scratch = copy(cluster)
+    scratch.caches = {}  # their content depends on the classes
+    reads: set[Path] = set()
+    view = Watch(scratch.for_custom_plugins(), lambda _, path: reads.add(path)).view(
+        scratch, factory.__module__
+    )
+    try:
+        plugin = factory(view, next(iter(cluster.profiles.values())).args(factory.name))
+    except ExtensionError:  # it recurs without the stand-ins, if it is a mistake
+        yield from range(len(cluster.pods))
+        return
     pending = frozenset(cluster.pending)
     asks_each = len(pending) * cluster.n_nodes <= _MAX_PAIRS
     numbers: dict[Hashable, int] = {}
     number_by_fields: dict[Hashable, int] = {}
+    values, n_reads = PathValues(()), 0
     for info in with_checkpoints(cluster.pods, 1):
+        if len(reads) > n_reads:
+            values, n_reads = PathValues(reads), len(reads)
+            number_by_fields.clear()
         i = info.index
         fields = i if asks_each and i in pending else (info.cls, whole_keys[i], values.of(info))
         if fields not in number_by_fields:
-            number_by_fields[fields] = numbers.setdefault(_verdicts_of(plugin, i), len(numbers))
+            number_by_fields[fields] = numbers.setdefault(_verdicts_of(plugin, i, reads), len(numbers))
         yield number_by_fields[fields]
 
 
-def _verdicts_of(plugin: StaticFilter, i: int) -> Hashable:
+def _verdicts_of(plugin: StaticFilter, i: int, reads: set[Path]) -> Hashable:
     try:
         verdicts = plugin.verdicts(i)
     except ExtensionError:
+        reads.add(IDENTITY)
         return i  # the error is reported if the round needs this pod's verdicts
     if verdicts is None or isinstance(verdicts, Status):
         return repr(verdicts)

@@ -1,104 +1,156 @@
-"""Stand-ins for a cluster and its pods, which record the fields that a user's code reads.
+"""Stand-ins for a cluster and its pods, which report the fields that a user's code reads.
 
-A *path* names a field from a `PodInfo`, such as `("pod", "metadata", "name")`. Code that reads only some
-paths cannot tell apart pods that agree in them.
+Code that reads only some paths (`models.pod_reads`) cannot tell apart pods that agree in them.
 """
 
 import sys
-from collections.abc import Collection, Hashable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterator
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from ...models.kubernetes.base import KubeModel
+from ...models.pod_reads import IDENTITY, Path
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
     from ..index.podinfo import PodInfo
 
-Path = tuple[str, ...]
-
-IDENTITY: Final[Path] = ("key",)
-"""The path in which any two pods differ."""
+OnRead = Callable[[int | None, Path], None]
+"""Receives a pod's index, or None for all pods, and a path. A repeated read may not be reported."""
 
 _MAX_DEPTH: Final = 3  # a read of anything below a field of the metadata, spec or status counts for all of it
-_POSITION: Final[Path] = ("index",)  # this only leads to other fields
+_NUMBERS: Final = (("index",), ("cls",), ("cls_ignoring_claims",))  # these only lead to other fields
 
 
-class _WatchedObject:
-    """A part of a pod. Any use other than reading an attribute counts as a read of all of it."""
+class _StandIn:
+    """Passes `isinstance` for its target. Any use other than reading a field reads the whole target."""
 
-    __slots__ = ("_watched",)
+    _target: Any
 
-    def __init__(self, target: object, path: Path, reads: set[Path]) -> None:
-        self._watched = target, path, reads
+    def _whole(self) -> Any:
+        raise NotImplementedError
 
-    def __getattribute__(self, name: str) -> Any:
-        target, path, reads = object.__getattribute__(self, "_watched")
-        value = getattr(target, name)
-        if name == "__class__":  # for `isinstance`
-            return value
-        if callable(value) or name.startswith("_"):
-            reads.add(path or IDENTITY)
-        elif isinstance(value, KubeModel) and len(path) + 1 < _MAX_DEPTH:
-            return _WatchedObject(value, (*path, name), reads)
-        elif (*path, name) != _POSITION:
-            reads.add((*path, name))
-        return value
+    @property  # type: ignore[misc]
+    def __class__(self) -> Any:
+        return self._target.__class__
 
-    # Python looks up these methods on the type. Naming them on the instance records the read.
+    @property
+    def __dict__(self) -> Any:  # type: ignore[override]
+        return self._whole().__dict__
+
+    def __reduce_ex__(self, protocol: Any) -> Any:
+        return self._whole().__reduce_ex__(protocol)
 
     def __repr__(self) -> str:
-        return self.__repr__()
+        return repr(self._whole())
+
+    def __str__(self) -> str:
+        return str(self._whole())
 
     def __eq__(self, other: object) -> bool:
-        return self.__eq__(other)
+        return bool(self._whole() == (other._whole() if isinstance(other, _StandIn) else other))
 
     def __hash__(self) -> int:
-        return self.__hash__()
+        return hash(self._whole())
 
     def __iter__(self) -> Iterator[Any]:
-        return self.__iter__()
+        yield from self._whole()
 
 
-class _WatchedSnapshot:
-    """A snapshot whose pods are watched."""
+class _WatchedObject(_StandIn):
+    """A pod, or a part of one."""
 
-    def __init__(self, cluster: "Cluster", reads: set[Path]) -> None:
-        self._snapshot, self._reads = cluster.snapshot, reads
+    def __init__(self, target: object, i: int, path: Path, on_read: OnRead) -> None:
+        self._target, self._i, self._path, self._on_read = target, i, path, on_read
+
+    def _whole(self) -> Any:
+        self._on_read(self._i, self._path or IDENTITY)
+        return self._target
 
     def __getattr__(self, name: str) -> Any:
+        value, path = getattr(self._target, name), (*self._path, name)
+        if callable(value) or name.startswith("_"):
+            self._whole()
+        elif isinstance(value, KubeModel) and len(path) < _MAX_DEPTH:
+            value = _WatchedObject(value, self._i, path, self._on_read)
+        elif path not in _NUMBERS:
+            self._on_read(self._i, path)
+        setattr(self, name, value)  # later reads cost no more than those of a real pod
+        return value
+
+
+class _WatchedSnapshot(_StandIn):
+    """A snapshot whose pods are watched."""
+
+    def __init__(self, cluster: "Cluster", on_read: OnRead) -> None:
+        self._target, self._pod_index, self._on_read = cluster.snapshot, cluster.pod_index, on_read
+
+    def _whole(self) -> Any:
+        self._on_read(None, IDENTITY)
+        return self._target
+
+    def __getattr__(self, name: str) -> Any:
+        value = getattr(self._target, name)
         if name == "pods":
-            self.pods = tuple(_WatchedObject(pod, ("pod",), self._reads) for pod in self._snapshot.pods)
-            return self.pods
-        return getattr(self._snapshot, name)
+            indexed = ((pod, self._pod_index.get(pod.key)) for pod in value)
+            value = tuple(
+                p if i is None else _WatchedObject(p, i, ("pod",), self._on_read) for p, i in indexed
+            )
+        elif name == "documents":
+            self._whole()
+        setattr(self, name, value)
+        return value
+
+
+class Watch:
+    """The stand-ins for the pods of a cluster."""
+
+    def __init__(self, cluster: "Cluster", on_read: OnRead) -> None:
+        self._cluster, self.on_read = cluster, on_read
+        self.snapshot = _WatchedSnapshot(cluster, on_read)
+
+    @cached_property
+    def pods(self) -> tuple[object, ...]:
+        """Stands for `Cluster.pods`."""
+        return tuple(_WatchedObject(info, info.index, (), self.on_read) for info in self._cluster.pods)
+
+    def view(self, cluster: "Cluster", module: str, *, watches_queue: bool = True) -> "Cluster":
+        """Return a stand-in for the cluster, or for a part of its round.
+
+        kubestow's own modules, other than `module`, respect the classes and get the real pods. With
+        `watches_queue`, a read of the queue tells all pods apart, because its order reveals their ages.
+        """
+        revealing = {"pod_index", "parse_cache", *(("pending", "round_pods") if watches_queue else ())}
+        return cast("Cluster", _WatchedCluster(cluster, self, module, revealing))
 
 
 class _WatchedCluster:
-    """A cluster whose pods are watched, except from kubestow's own functions, which respect its classes."""
+    def __init__(self, cluster: "Cluster", watch: Watch, module: str, revealing: Collection[str]) -> None:
+        self._cluster, self._watch, self._module, self._revealing = cluster, watch, module, revealing
 
-    def __init__(self, cluster: "Cluster", reads: set[Path], modules: Collection[str]) -> None:
-        self._cluster, self._reads, self._modules = cluster, reads, modules
-        self._stand_ins = {
-            "pods": tuple(_WatchedObject(info, (), reads) for info in cluster.pods),
-            "snapshot": _WatchedSnapshot(cluster, reads),
-            "pod_index": cluster.pod_index,
-        }
+    def _is_caller_watched(self) -> bool:
+        caller: str = sys._getframe(2).f_globals.get("__name__", "")  # noqa: SLF001
+        return caller == self._module or not caller.startswith("kubestow.")
+
+    @property
+    def pods(self) -> tuple[object, ...]:
+        return self._watch.pods if self._is_caller_watched() else self._cluster.pods
+
+    @property
+    def snapshot(self) -> object:
+        return self._watch.snapshot if self._is_caller_watched() else self._cluster.snapshot
+
+    def memo(self, key: Hashable, make: Callable[[], object]) -> object:
+        """Share no value with code whose reads this stand-in has not seen."""
+        return self._cluster.memo((self, key), make)
 
     def __getattr__(self, name: str) -> Any:
-        if name in self._stand_ins:
-            caller = sys._getframe(1).f_globals.get("__name__", "")  # noqa: SLF001
-            if caller in self._modules or not caller.startswith("kubestow."):
-                if name == "pod_index":
-                    self._reads.add(IDENTITY)
-                return self._stand_ins[name]
-        return getattr(self._cluster, name)
-
-
-def watched(cluster: "Cluster", reads: set[Path], modules: Collection[str] = ()) -> "Cluster":
-    """Return a stand-in for a cluster, which adds the paths that are read of any pod to `reads`.
-
-    Reads by kubestow's own modules count only if they are in `modules`.
-    """
-    return cast("Cluster", _WatchedCluster(cluster, reads, modules))
+        value = getattr(object.__getattribute__(self, "_cluster"), name)
+        if name not in self._revealing:
+            setattr(self, name, value)
+        elif self._is_caller_watched():
+            self._watch.on_read(None, IDENTITY)
+        return value
 
 
 class PathValues:

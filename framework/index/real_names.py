@@ -12,6 +12,10 @@ class _Overlay:
     def __init__(self, target: object, attributes: dict[str, object]) -> None:
         vars(self).update(attributes, _target=target)
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> Any:  # for `isinstance`
+        return vars(self)["_target"].__class__
+
     def __getattr__(self, name: str) -> Any:
         return getattr(vars(self)["_target"], name)
 

@@ -18,6 +18,7 @@ from ...framework.state.state import State
 from ...models.errors import InputError
 from ...models.notes import Note
 from ...models.plan import Plan, Stats
+from ...models.pod_reads import refining_classes
 from ...solver.deadline import Deadline
 from ...solver.ordering.assignment import Assignment
 from ...solver.ordering.sequencer import Sequencer
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from ...solver.options import SolveOptions
 
 
+@refining_classes
 def score_given(
     snapshot: Snapshot, given: Placements | Plan, options: SolveOptions, source: str = "the given plan"
 ) -> SolvedRound:

@@ -10,6 +10,7 @@ import cloudpickle
 
 from ...models.errors import KubestowError
 from ...models.extensions import ACTIVE, Extension
+from ...models.pod_reads import KNOWN_READS, with_known_reads
 from ..extensions import using
 from .source_files import SOURCES, importing_from, on_this_machine
 
@@ -39,7 +40,7 @@ def unpack(content: bytes) -> Any:
 
 def pack_task(work: Work, task: Any) -> bytes:
     """Serialise a task with the plugins that are registered now, and the code that they need."""
-    return pack((SOURCES, pack((ACTIVE, work, task))))
+    return pack((SOURCES, pack((ACTIVE, KNOWN_READS.get(), work, task))))
 
 
 def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda progress: None) -> Any:
@@ -48,15 +49,15 @@ def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda 
     with ExitStack() as stack:
         for sources in code:
             stack.enter_context(importing_from(on_this_machine(sources)))
-        extensions, work, argument = unpack(content)
-        with using(extensions):
-            return work(_unpack_once(shared, *extensions), argument, report)
+        extensions, reads, work, argument = unpack(content)
+        with using(extensions), with_known_reads(reads):
+            return work(_unpack_once(shared, reads, *extensions), argument, report)
 
 
 @lru_cache(maxsize=1)
-def _unpack_once(shared: bytes, *extensions: Extension) -> Any:
+def _unpack_once(shared: bytes, reads: object, *extensions: Extension) -> Any:
     """Unpack the shared data, and reuse it for later tasks so that its cluster index is built only once.
 
-    The index depends on the plugins, so `extensions` are part of the cache key.
+    The index depends on the plugins, so `reads` and `extensions` are part of the cache key.
     """
     return unpack(shared)

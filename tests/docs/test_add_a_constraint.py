@@ -30,6 +30,7 @@ from kubestow.framework.plugins.base import StaticFilter
 from kubestow.framework.runs.explain import explain
 from kubestow.models.kubernetes.pod import Container
 from kubestow.models.kubernetes.volumes import Volume
+from kubestow.models.pod_reads import refining_classes
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.solution import Component
 from kubestow.solver.ordering.components import Relations
@@ -65,6 +66,7 @@ def toy(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
+@refining_classes
 def problem_of(*objects):
     return build_problem(build_cluster(cluster(*objects)))
 

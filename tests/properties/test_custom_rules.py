@@ -22,7 +22,7 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, ScorePlugin, StaticFilter
 from kubestow.models.kubernetes.meta import OwnerReference
-from kubestow.solver.api import solve
+from kubestow.solver.api import solve, solve_round
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
 EARLY, LATE = datetime(2026, 1, 1, tzinfo=UTC), datetime(2026, 1, 2, tzinfo=UTC)
@@ -217,7 +217,7 @@ def test_plan_under_a_rule_on_any_field_equals_exhaustive_search(pod_field, exte
 
 
 def n_classes(snapshot):
-    indexed = build_cluster(snapshot)
+    indexed = solve_round(snapshot, OPTIONS).cluster
     return len({indexed.pods[i].cls for i in indexed.pending})
 
 

@@ -1,6 +1,8 @@
 """A user's rule that reads names sees the real ones, and keeps pods apart even if it rarely reads them."""
 
+from copy import copy
 from functools import partial
+from operator import attrgetter
 
 import numpy as np
 import pytest
@@ -9,8 +11,11 @@ from support.builders.core import cluster, node, pod
 import kubestow as ks
 from kubestow.encoders.family import Family
 from kubestow.framework.build import build_cluster
+from kubestow.framework.classes import plugin_keys
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, StaticFilter
+from kubestow.models.pod_reads import refining_classes
+from kubestow.solver.api import SolveOptions, solve_round
 
 OPTIONS = {"work_limit": 5, "workers": 1}
 
@@ -31,7 +36,7 @@ class Guests:
         return info.pod.name.endswith("vip")
 
 
-def second_beside_cache(admits):
+def second_beside_cache(admits, find=lambda plugin, state, i: plugin.cluster.pods[i]):
     """Beside a cache pod and exactly one other pod, a node takes only the pods that `admits` accepts."""
 
     class Reserved(LocalFilter):
@@ -45,7 +50,7 @@ def second_beside_cache(admits):
             return [self.check(self.fork(data, state, i, n)) for n in np.arange(self.cluster.n_nodes)[nodes]]
 
         def fork(self, data, state, i, n):
-            return i, self.cluster.nodes[n].name, set(state.pods_on(n))
+            return i, self.cluster.nodes[n].name, set(state.pods_on(n)), state
 
         def concerned(self, data):
             return np.ones(len(self.cluster.pods), bool)
@@ -57,10 +62,10 @@ def second_beside_cache(admits):
             fork[2].discard(j)
 
         def check(self, fork):
-            i, _, others = fork
+            i, _, others, state = fork
             pods = self.cluster.pods
             applies = len(others) == 2 and any("cache" in pods[j].labels for j in others)
-            return int(applies and not admits(pods[i]))
+            return int(applies and not admits(find(self, state, i)))
 
         def reasons(self, fork, verdict):
             return (f"node(s) had no place for {self.cluster.pods[fork[0]].key}",)
@@ -74,17 +79,92 @@ def cache_and_replicas():
     return cluster(node("a", cpu="3"), node("b", cpu="0"), cache, *replicas)
 
 
-@pytest.mark.parametrize("admits", [is_vip, partial(has_suffix, "vip"), Guests().admits])
+KEY = attrgetter("key")
+
+
+def is_vip_despite_errors(info):
+    try:
+        return KEY(info).endswith("vip")
+    except BaseException:
+        return False
+
+
+def check_vip_is_second(**options):
+    solved = ks.solve(cache_and_replicas(), **options or OPTIONS)
+    assert (len(solved.placed), solved.proven) == (2, True)
+    assert "default/web-vip" in solved.placed
+    assert ks.check(solved).holds
+
+
+@pytest.mark.parametrize(
+    "admits",
+    [
+        is_vip,
+        partial(has_suffix, "vip"),
+        Guests().admits,
+        is_vip_despite_errors,
+        lambda info: "vip" in f"{info.pod}",
+        lambda info: "vip" in info.pod.metadata.__dict__["name"],
+        lambda info: "vip" in dict(info.pod.metadata)["name"],
+        lambda info: "vip" in KEY(copy(info)),
+        lambda info: cache_and_replicas().pods[-1].metadata == info.pod.metadata,
+    ],
+)
 def test_name_that_is_read_only_in_a_rare_state_counts(admits):
     with second_beside_cache(admits):
-        compared = ks.compare(cache_and_replicas(), **OPTIONS)
-    assert len(compared.optimal.placed) == len(compared.greedy.placed) == 2
-    assert "default/web-vip" in compared.optimal.placed
+        check_vip_is_second()
+        assert len(ks.greedy(cache_and_replicas()).placed) == 2
+
+
+@pytest.mark.parametrize(
+    "find",
+    [
+        lambda plugin, state, i: is_vip(state.cluster.pods[i]),
+        lambda plugin, state, i: is_vip(plugin.cluster.snapshot.pods[i]),
+        lambda plugin, state, i: plugin.cluster.pending[-1] == i,
+        lambda plugin, state, i: plugin.cluster.memo(i, lambda: is_vip(plugin.cluster.pods[i])),
+    ],
+)
+def test_replicas_part_however_a_rule_reaches_them(find):
+    with second_beside_cache(bool, find):
+        check_vip_is_second()
+
+
+@pytest.mark.parametrize("engine", ["local", pytest.param("dask", marks=pytest.mark.slow)])
+def test_read_that_only_the_search_makes_splits_the_classes(engine):
+    """Greedy fills each node with one large pod, so it never reaches the rare state."""
+    objects = []
+    for name in "ab":
+        pods = [pod(f"{name}-large").req(cpu="2"), *(pod(f"{name}-{k}").req(cpu="1") for k in (1, 2, "vip"))]
+        cache = pod(f"cache-{name}").label(cache="yes").req(cpu="1").on(name)
+        objects += [node(name, cpu="3").label(pool=name), cache, *(each.select(pool=name) for each in pods)]
+    with second_beside_cache(is_vip_despite_errors):
+        solved = ks.solve(cluster(*objects), engine=engine, workers=2)
+    assert (len(solved.placed), solved.proven) == (4, True)
+
+
+def test_round_view_judges_each_replica_by_its_name():
+    with second_beside_cache(is_vip_despite_errors):
+        view = refining_classes(ks.RoundView)(cache_and_replicas())
+        first, *others = view.pending
+        view.bind(first, view.feasible(first)[0])
+        assert [bool(view.feasible(each)) for each in others] == [False, False, True]
+
+
+def test_drain_starts_again_when_a_rule_reads_a_name():
+    replicas = [pod(f"db-{k}").req(cpu="1").owned("StatefulSet/db").on("b") for k in ("vip", 1)]
+    cache = pod("cache").label(cache="yes").req(cpu="1").on("a")
+    with second_beside_cache(is_vip_despite_errors):
+        drained = ks.drain(
+            cluster(node("a", cpu="3"), node("b", cpu="2"), cache, *replicas), ["b"], workers=1
+        )
+        assert ks.check(drained).holds
+    assert drained.to_dict()["verdict"] == "possible"
 
 
 def test_names_of_nodes_and_in_messages_keep_replicas_together():
     with second_beside_cache(lambda info: "vip" in info.labels):
-        indexed = build_cluster(cache_and_replicas())
+        indexed = solve_round(cache_and_replicas(), SolveOptions(**OPTIONS)).cluster
     assert len({indexed.pods[i].cls for i in indexed.pending}) == 1
 
 
@@ -109,3 +189,14 @@ def test_drain_shows_a_rule_the_name_that_a_replacement_keeps(cpu, is_possible):
         drained = ks.drain(cluster(node("a", cpu="2"), *targets, *replicas), ["a"], workers=1)
         assert ks.check(drained).holds
     assert drained.to_dict()["verdict"] == ("possible" if is_possible else "impossible")
+
+
+def test_static_filter_in_a_large_round_splits_by_a_field_that_it_reads_late(monkeypatch):
+    class VipOnly(OwnNode):
+        def verdicts(self, i):
+            info = self.cluster.pods[i]
+            return "cache" not in info.labels and not is_vip_despite_errors(info)
+
+    monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
+    with ks.constraint(VipOnly):
+        assert [info.cls for info in build_cluster(cache_and_replicas()).pods] == [0, 1, 1, 1, 2]

@@ -11,6 +11,7 @@ import numpy as np
 from ....models.errors import ExtensionError
 from ....models.extensions import attributed
 from ....models.tiers import CUSTOM_TIERS, CustomTier
+from ...classes.guard import call_guarded
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -33,7 +34,11 @@ def custom_value(
 ) -> int:
     """Return a custom tier's value for a plan."""
     label = f"tier {tier.name}"
-    value = attributed(label, tier.value)(cluster, MappingProxyType(placed), frozenset(victims))
+
+    def value_in(seen: Cluster) -> object:
+        return attributed(label, tier.value)(seen, MappingProxyType(placed), frozenset(victims))
+
+    value = call_guarded(cluster, value_in) if tier.needs_guard else value_in(cluster)
     if not isinstance(value, Real | np.bool_) or not abs(float(value)) <= MAX_VALUE or float(value) % 1:
         raise ExtensionError(
             f"{label}: its value must be an integer within ±2**50, not {value!r}; rescale it"
