@@ -34,7 +34,7 @@ from ..studies.regress.scheduler import (
     named_schedulers,
     scheduler_in,
 )
-from ..studies.regress.sources import expanded, round_of, with_served_pods
+from ..studies.regress.sources import expanded, round_of, with_first_attempts, with_served_pods
 from ..studies.regress.timing import (
     Installed,
     other_kubestow,
@@ -174,7 +174,7 @@ def _run_loaded(
         each.require_programs()
     for option in filter(cli_options.get, ("shrink", "logs")):
         require_folder(f"--{option}", cli_options[option])
-    rounds = load_rounds(suite, progress, only, schedulers)
+    rounds = load_rounds(suite, progress, only, schedulers, known)
     judged = _solve_and_judge(
         argument,
         suite,
@@ -207,6 +207,7 @@ def load_rounds(
     progress: Observer = SILENT,
     only: Sequence[str] = (),
     schedulers: Sequence[ExternalScheduler] = (),
+    known: Mapping[str, KnownInstance] | None = None,
 ) -> list[SuiteRound]:
     """Read all rounds of a suite, or `only` some, with the pods that are meant for its `schedulers`."""
     entries = expanded(suite)
@@ -220,7 +221,8 @@ def load_rounds(
         if not only or entry.name in only
     ]
     served = served_names(schedulers)
-    return [with_served_pods(round_, suite, served) for round_ in rounds]
+    rounds = [with_served_pods(round_, suite, served) for round_ in rounds]
+    return [with_first_attempts(round_, (known or {}).get(round_.name)) for round_ in rounds]
 
 
 def _options(suite: Suite) -> SolveOptions:

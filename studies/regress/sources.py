@@ -9,6 +9,7 @@ from ...instances.profiles import with_profiles
 from ...models.errors import InputError, KubestowError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
+from ...planners.first_attempt import after_first_attempt
 from ..scenario_runs import ScenarioOrigin
 from ..served_names import missing_profiles
 from ..sources import expand_source, generated
@@ -18,7 +19,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ...models.inputs.study_file import Source
-    from ...models.inputs.suite import Suite, SuiteInstance
+    from ...models.inputs.suite import KnownInstance, Suite, SuiteInstance
     from ..origins import Instance
 
 
@@ -85,3 +86,21 @@ def with_served_pods(round_: SuiteRound, suite: Suite, served: Collection[str]) 
         return replace(round_, snapshot=None, error=f"{round_.name}: schedulerProfiles: {problem}")
     rules = [round_.rules, *(f"scheduler {name} as {profile}" for name, profile in added.items())]
     return replace(round_, snapshot=snapshot, rules=", ".join(rules))
+
+
+def with_first_attempts(round_: SuiteRound, recorded: KnownInstance | None) -> SuiteRound:
+    """Let new pods fall back as in `compare`, unless the round was recorded without that.
+
+    If a pod does, it is part of the round's rules, because the two rounds have different optima.
+    """
+    if round_.snapshot is None or round_.scenario:
+        return round_
+    if recorded and (recorded.input, recorded.rules) == (round_.input, round_.rules):
+        return round_
+    try:
+        snapshot = after_first_attempt(round_.snapshot)
+    except KubestowError as error:
+        return replace(round_, snapshot=None, error=str(error))
+    if snapshot.pods is round_.snapshot.pods:
+        return round_
+    return replace(round_, snapshot=snapshot, rules=f"{round_.rules}, new pods fall back")

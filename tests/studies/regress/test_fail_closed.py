@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 import pytest
+import yaml
 from click.testing import CliRunner
 from support.builders.documents import document, pod, written
 
@@ -176,3 +177,16 @@ def test_crash_is_reported_by_its_first_line_and_its_log_is_kept():
 )
 def test_setting_that_does_not_apply_is_refused(flags, message):
     assert message in regress("init", "new", "one.yaml", *flags, code=2)
+
+
+@pytest.mark.parametrize("is_old, n_placed", [(False, 9), (True, 3)])
+def test_new_pods_fall_back_as_in_compare_unless_recorded_without_that(is_old, n_placed, monkeypatch):
+    hard = SPREAD | {"whenUnsatisfiable": "DoNotSchedule", "fallbackCriteria": ["PreemptionFailed"]}
+    write_round(topologySpreadConstraints=[hard | {"minDomains": 4}])
+    with monkeypatch.context() as patch:
+        if is_old:
+            patch.setattr("kubestow.studies.regress.sources.after_first_attempt", lambda snapshot: snapshot)
+        regress("init", ".", "one.yaml", "--work-limit=1", "--workers=1")
+    [record] = yaml.safe_load(KNOWN.read_text())["instances"].values()
+    assert record["greedy"][0]["value"] == record["optimal"][0]["value"] == n_placed
+    assert "1 as best known" in regress("check", ".")
