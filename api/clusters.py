@@ -140,6 +140,7 @@ def load(
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = ignore_progress,
+    keep_documents: bool = False,
 ) -> Cluster:
     """Load a cluster, as the command line does.
 
@@ -161,6 +162,8 @@ def load(
         Scheduler names, each with the kube-scheduler profile that models it.
     watch : callable
         Called with the progress of loading.
+    keep_documents : bool
+        Keep the documents of a pipe in memory, for a scheduler binary or program. Files are read again.
 
     Raises
     ------
@@ -193,6 +196,7 @@ def load(
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
         listener=watch,
+        keep_documents=keep_documents,
     )
     if path != str(source):  # a bundled instance has a fixed release, so none is detected or noted
         version = version or snapshot.kube_version

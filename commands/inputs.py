@@ -356,6 +356,8 @@ def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterat
     load_options = {name: cli_options[name] for name in ("kube_version", "now", "expand", "feature_gates")}
     load_options["scheduler_profiles"] = cli_options.get("scheduler_profiles")
     names = instance_names(arguments, cli_options)
+    scheduler = cli_options.get("own_scheduler")
+    needs_documents = bool(scheduler and scheduler.is_binary)
     for name in names:
         start = time.monotonic()
         with progress_display() as progress:
@@ -373,12 +375,12 @@ def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterat
                 settings = {name: cli_options[name] for name in ("kube_version", "now", "feature_gates")}
                 cluster = openb(arguments, cli_options["format_options"], **settings, watch=progress.watch)
             else:
-                cluster = load(name, **load_options, watch=progress.watch)
+                cluster = load(name, **load_options, watch=progress.watch, keep_documents=needs_documents)
         if len(names) > 1 and not cluster.snapshot.nodes:
             write_notes(
                 cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE_HINT}"]
             )
-        if scheduler := cli_options.get("own_scheduler"):
+        if scheduler:
             from ..api.regressions import served_by
 
             cluster = served_by(cluster, scheduler, scheduler.timeout)

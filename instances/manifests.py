@@ -37,7 +37,7 @@ from .expand import expand_controllers, missing_claim_notes, owners_among, unexp
 from .gangs.translate import translated
 from .parsing.files import read_files
 from .parsing.objects import PROGRESS_INTERVAL, Objects, first_few
-from .written import with_documents
+from .written import can_read_again, with_documents, with_kept_documents
 
 _GUARDS_FROM_CLASSES = (
     "stored pods have no guard (allowDisruptionByPriorityGreaterThanOrEqual), and are given that of their "
@@ -52,6 +52,7 @@ def load_snapshot(
     expand: bool = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
+    keep_documents: bool = False,
 ) -> Snapshot:
     """Read a snapshot from files.
 
@@ -69,6 +70,8 @@ def load_snapshot(
         Which features are on; all by default.
     listener : ProgressListener
         Receives progress in bytes read and objects validated.
+    keep_documents : bool
+        Whether to keep the documents of a pipe in memory (`written`).
 
     Raises
     ------
@@ -78,8 +81,9 @@ def load_snapshot(
     """
     if isinstance(paths, (str, Path)):
         paths = [paths]
-    return parse_snapshot(
-        read_files(paths, listener),
+    kept = list(read_files(paths, listener)) if keep_documents and not can_read_again(paths) else None
+    snapshot = parse_snapshot(
+        read_files(paths, listener) if kept is None else kept,
         name=" ".join(str(path) for path in paths),
         now=now,
         expand=expand,
@@ -87,6 +91,7 @@ def load_snapshot(
         listener=listener,
         documents=Documents(paths=tuple(map(os.path.abspath, paths))),
     )
+    return snapshot if kept is None else with_kept_documents(snapshot, kept)
 
 
 def parse_snapshot(

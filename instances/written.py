@@ -16,9 +16,9 @@ import orjson
 from ..models.errors import InputError
 from ..models.kubernetes.kinds import find_kind
 from ..models.kubernetes.meta import KubeObject, generated_name
-from ..models.snapshot import OBJECT_FIELDS
+from ..models.snapshot import OBJECT_FIELDS, Documents
 from .parsing.documents import read_documents
-from .parsing.files import read_files
+from .parsing.files import STANDARD_INPUT, read_files
 from .parsing.objects import unroll
 from .parsing.recognition import resource_version
 from .parsing.simulator_export import unwrap_export
@@ -26,7 +26,7 @@ from .parsing.simulator_export import unwrap_export
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from ..models.snapshot import Documents, Snapshot
+    from ..models.snapshot import Snapshot
 
 Manifest = dict[str, Any]
 Identity = tuple[str, str, str, str]
@@ -54,7 +54,7 @@ def written_documents(snapshot: Snapshot) -> dict[Identity, Manifest] | None:
     """Return the documents of the input, which must not be modified, without Secrets.
 
     Those of objects that were removed or changed after loading are omitted. The result is None if the
-    snapshot has no documents, or they came from a pipe, or their files have changed.
+    snapshot has no documents, or those of a pipe were not kept, or their files have changed.
     """
     source = snapshot.documents
     if source is None or source.loaded is None:
@@ -74,8 +74,22 @@ def with_documents(snapshot: Snapshot, source: Documents, checksum: int) -> Snap
     return replace(snapshot, documents=replace(source, checksum=checksum, loaded=snapshot))
 
 
+def can_read_again(paths: Iterable[str | os.PathLike[str]]) -> bool:
+    """Whether all paths are files or folders, and none is standard input or a pipe."""
+    return all(
+        str(path) != STANDARD_INPUT and (os.path.isfile(path) or os.path.isdir(path)) for path in paths
+    )
+
+
+def with_kept_documents(snapshot: Snapshot, contents: Iterable[tuple[str, bytes]]) -> Snapshot:
+    """Return a snapshot that holds its documents. It may be sent to workers, so it holds no Secrets."""
+    items = [document for file, content in contents for document in _documents_in(file, content)]
+    text = orjson.dumps({"apiVersion": "v1", "kind": "List", "items": items})
+    return with_documents(snapshot, Documents(contents=((snapshot.name, text),)), zlib.crc32(text))
+
+
 def _read_again(source: Documents) -> dict[Identity, Manifest] | None:
-    if not all(os.path.isfile(path) or os.path.isdir(path) for path in source.paths):
+    if not can_read_again(source.paths):
         return None
     documents: dict[Identity, Manifest] = {}
     generated: Counter[tuple[str, str]] = Counter()

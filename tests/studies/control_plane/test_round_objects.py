@@ -1,5 +1,7 @@
 """The objects that a control plane gets for a round."""
 
+import io
+import pickle
 from dataclasses import replace
 from pathlib import Path
 
@@ -106,3 +108,12 @@ def test_case_for_shrinking_keeps_unread_kinds_and_annotations_but_no_secret():
     assert "Secret" not in {each["kind"] for each in case}
     assert (kinds(objects), len(objects.definitions)) == (["ConfigMap", "Node"], 1)
     assert objects.pending[0].manifest["metadata"]["annotations"] == NOTED["annotations"]
+
+
+def test_piped_documents_are_sent_as_written_and_no_secret_is_kept(monkeypatch):
+    extra = [document("ConfigMap", "c"), document("Secret", "s", data={"key": "c2VjcmV0"})]
+    file = Path(written(node(), pod("p", NOTED), definition("Queue"), *extra))
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(file.read_bytes())))
+    snapshot = ks.load("-", keep_documents=True).snapshot
+    assert round_objects(snapshot, {}) == round_objects(ks.load(file).snapshot, {})
+    assert b"c2VjcmV0" not in pickle.dumps(snapshot)
