@@ -8,8 +8,10 @@ from click.testing import CliRunner
 from support.assertions.plans import OPTIONS, check_optimal
 from support.builders.core import cluster, group, manifest, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
+from support.generators.eviction_limits import tiny_limits
 from support.generators.rights import tiny_full_cards, tiny_full_racks
-from support.generators.variants import held
+from support.generators.rounds import tiny
+from support.generators.variants import held, preempting, terminating
 from support.paths import ROOT
 from support.runners.rendering import rendered
 from support.sweeps import seeds
@@ -25,7 +27,7 @@ from kubestow.planners.harm.extra_rights import relying_pods
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.solver.api import solve, solve_round
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import ReplayFailure, replay
+from kubestow.solver.plans.replay import ReplayFailure, replay, replay_moves
 
 HELD = EvictionLimits(rights="kube-scheduler")
 FULL_NODE = (node("n", cpu="4").label(rack="r"), pod("old").req(cpu="4").on("n"))
@@ -105,6 +107,18 @@ def test_greedy_is_as_admissible_under_its_own_rights(generator, seed):
         greedy_outcome(build_cluster(each(seed)))[0].admissible for each in (generator, held(generator))
     ]
     assert verdicts[0] == verdicts[1]
+
+
+@pytest.mark.parametrize("generator, number", [(preempting(tiny), 250), (terminating(tiny_limits), 122)])
+def test_greedy_is_inadmissible_if_its_plan_fits_with_one_victim_less(generator, number):
+    """A nominated pod ends elsewhere; and a second preemptor does not count on the first one's victim."""
+    snapshot = held(generator)(number)
+    indexed = build_cluster(snapshot)
+    outcome, _ = greedy_outcome(indexed)
+    spared = next(iter(outcome.victims))
+    assert not outcome.admissible
+    assert not replay_moves(indexed, [move for move in outcome.moves if move.pod != spared], {}).error
+    check_optimal(snapshot)
 
 
 def test_compare_and_explain_name_the_right_as_the_cause():
