@@ -35,6 +35,7 @@ _CRASH: Final = re.compile(
     rb"^(?:panic: |fatal error: |SIG[A-Z]+: |F\d{4} [\d:.]+ |thread '.*panicked at ).*"
 )
 """The first line of a crash in Go, of klog's Fatal, and of a panic in Rust. Stack frames follow it."""
+_EXCEPTION: Final = re.compile(rb"[A-Za-z_][\w.]*(?:: |$)")
 _MAX_OUTPUT_BYTES: Final = 1 << 30
 _MAX_INTERVAL: Final = 0.25
 _MAX_QUOTED_CHARACTERS: Final = 400
@@ -79,6 +80,11 @@ class ProcessGroup:
         shell = subprocess.Popen(["/bin/sh", "-c", *arguments], stdin=subprocess.PIPE, **streams, **options)
         self._children.append(shell)
         return shell
+
+    @property
+    def id(self) -> int | None:
+        """The id of the process group; None on Windows, and after `close`."""
+        return self._group
 
     def __enter__(self) -> ProcessGroup:
         return self
@@ -170,12 +176,24 @@ class ProcessGroup:
         except FileNotFoundError:
             return 0
 
-    def last_line(self, log: str = "log") -> str:
-        """Return the first line of a crash in a log, or else its last line."""
+    def crash_line(self, log: str = "log") -> str:
+        """Return the first line of a crash in a log, or else the last exception of Python; empty for none."""
+        cause, is_in_traceback = b"", False
         with (self.folder / log).open("rb") as file:
-            lines = iter(lambda: file.readline(_LOG_PART_BYTES), b"")
-            if crash := next(filter(None, map(_CRASH.match, lines)), None):
-                return crash[0].decode(errors="replace").strip()[:_MAX_QUOTED_CHARACTERS]
+            for line in iter(lambda: file.readline(_LOG_PART_BYTES), b""):
+                if _CRASH.match(line):
+                    cause = line
+                    break
+                if line.startswith(b"Traceback (most recent call last):"):
+                    is_in_traceback = True
+                elif is_in_traceback and _EXCEPTION.match(line):
+                    cause, is_in_traceback = line, False
+        return cause.decode(errors="replace").strip()[:_MAX_QUOTED_CHARACTERS]
+
+    def last_line(self, log: str = "log") -> str:
+        """Return the first line of a crash in a log, or else its last line, as of a traceback."""
+        if _CRASH.match((crash := self.crash_line(log)).encode()):
+            return crash
         last = self.excerpt(log).decode(errors="replace").strip().splitlines() or [""]
         return last[-1][-_MAX_QUOTED_CHARACTERS:]
 

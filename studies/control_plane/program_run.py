@@ -11,7 +11,8 @@ from typing import IO, TYPE_CHECKING, Final
 
 from . import stand_ins
 from .binary import environment_for
-from .run import Run
+from .early_exits import EarlyExits
+from .run import Run, was_tried
 
 if TYPE_CHECKING:
     from contextlib import ExitStack
@@ -45,6 +46,7 @@ class ProgramRun(Run):
     """See the module."""
 
     _scheduler: Child
+    _exits: EarlyExits
 
     def start(self, stack: ExitStack, folder: str | None) -> None:
         """See `Run`."""
@@ -53,12 +55,13 @@ class ProgramRun(Run):
         environment = environment_for(self._store.program_kubeconfig, self._group.folder)
         process = self._group.start(self._binary.command, cwd=folder, environment=environment)
         self._scheduler = _Launcher(process)
+        self._exits = EarlyExits(self._group.id, process.pid)
 
     def schedule(self, timeout: float) -> float:
         """See `Run`. The start-up has the same time again, and the last quiet period is not counted."""
-        store, wait_for = self._store, self._group.wait_for
+        wait_for = self._group.wait_for
         activity = "without reading pods from the server in KUBECONFIG"
-        wait_for(lambda: store.has_served_pods, self._scheduler, timeout, activity, interval=_POLL_SECONDS)
+        wait_for(self._has_started, self._scheduler, timeout, activity, interval=_POLL_SECONDS)
         start = time.monotonic()
         wait_for(self._is_quiet, self._scheduler, timeout + self._quiet_period, interval=_POLL_SECONDS)
         return self._decided_at - start
@@ -67,8 +70,22 @@ class ProgramRun(Run):
     def _quiet_period(self) -> float:
         return self._binary.quiet_period or 0.0
 
+    def _has_started(self) -> bool:
+        self._exits.poll()
+        return self._store.has_served_pods
+
+    def _crash_evidence(self) -> list[str]:
+        """Add the processes that have ended, if a pod was neither bound nor rejected."""
+        evidence = super()._crash_evidence()
+        if not evidence and all("nodeName" in pod["spec"] or was_tried(pod) for pod in self._pods):
+            return []
+        if not evidence and (line := self._group.last_line()):
+            evidence = [f"its log ends with: {line}"]
+        return [*(f"`{name}` has ended" for name in self._exits.names()), *evidence]
+
     def _is_quiet(self) -> bool:
         now = time.monotonic()
+        self._exits.poll()
         self._bind_volumes()
         self._read_pods()
         if victims := stand_ins.leaving_pods(self._snapshot, self._pods):

@@ -81,6 +81,10 @@ class Run(ABC):
         conditions = (c for c in pod["status"].get("conditions", ()) if c["type"] == "PodScheduled")
         return next((c.get("message") or c.get("reason", "") for c in conditions), "")
 
+    def _crash_evidence(self) -> list[str]:
+        """Return the signs that a process has failed, although the scheduler's command has not."""
+        return [f"its log reports a crash: {line}"] if (line := self._group.crash_line()) else []
+
     def placements(self, source: str) -> Placements:
         """Return the decisions. The bindings are in the order in which the server stored them."""
         pods = sorted(self._pods, key=lambda pod: int(pod["metadata"]["resourceVersion"]))
@@ -88,14 +92,21 @@ class Run(ABC):
         unbound = {pod.key for pod in self._snapshot.pods if not pod.spec.node_name}
         nodes = {key: node for key, node in node_of.items() if node and key in unbound}
         reasons = {key_of(pod): self._reason(pod) for pod in pods if "nodeName" not in pod["spec"]}
+        if evidence := "; ".join(self._crash_evidence()):
+            reasons = {
+                key: f"{reason or 'no message from the scheduler'}; {evidence}"
+                for key, reason in reasons.items()
+            }
         # One example stands for all objects of a kind.
         by_kind = {identity[:2]: note for identity, note in reversed(self._store.notes.items())}
+        notes = [*self._objects.notes, *sorted(by_kind.values())]
+        notes += [evidence] if self._group.crash_line() else []
         return Placements(
             source,
             nodes,
             evicted=frozenset(pod.key for pod in self._running if pod.key not in node_of),
             allocations=tuple(self._allocations(nodes)),
-            notes=tuple(f"{source}: {note}" for note in (*self._objects.notes, *sorted(by_kind.values()))),
+            notes=tuple(f"{source}: {note}" for note in notes),
             reasons={key: reason for key, reason in reasons.items() if reason},
             log=self._group.excerpt(),
         )

@@ -5,6 +5,7 @@ import re
 import shlex
 import sys
 import time
+from dataclasses import replace
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from threading import Thread
@@ -76,6 +77,21 @@ def test_scheduler_with_a_crd_and_two_processes_is_recorded_and_its_loss_explain
     write_launcher(reserve=1)
     assert "default/q: queue team is full" in regress("check", ".", "--logs=logs", code=1)
     assert Path("logs/round-given.log").read_text() == "rejected q\nrejected r\n"
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_crash_of_a_background_process_is_named():
+    Path("binder.py").write_text("open('go').read()\nraise KeyError('node')")
+    get = f"{programs_of()}/kubectl get"
+    write_script(
+        f"mkfifo go\n{sys.executable} binder.py --token secret &\n"
+        f"{get} nodes; {get} nodes; echo > go; wait; exec {get} pods"
+    )
+    scheduler = replace(ExternalScheduler.of("program:./mine", 300), quiet_period=0.2)
+    result = scheduler.place(ks.load(written(node(), pod("p"))).snapshot)
+    for text in (result.reasons["default/p"], *result.notes):
+        assert "binder.py` has ended" in text
+        assert text.endswith("its log reports a crash: KeyError: 'node'")
 
 
 def test_program_that_never_reads_pods_fails():
