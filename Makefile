@@ -117,7 +117,7 @@ $(PLANES)/%/.installed:
 	@touch $@
 
 test-cluster: compiled $(PLANES)/$(KUBE_VERSION)/.installed ## test against a real control plane on 127.0.0.1 (micromamba)
-	KUBE_VERSION=$(KUBE_VERSION) $(BIN)/pytest -q -p no:randomly tests/cluster
+	KUBE_VERSION=$(KUBE_VERSION) $(BIN)/pytest -q -p no:randomly -n $(JOBS) --maxprocesses 3 --dist loadfile tests/cluster
 
 format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff check --fix .

@@ -162,13 +162,17 @@ def test_cleanup_mode_reopens_cluster_that_was_steered_by_cordons(cluster):
     assert (cluster.cordoned(), cluster.leftovers()) == ([], [])
 
 
-def test_cleanup_mode_after_kill_at_every_write(cluster):
-    """Kill the script after its first write, then after its second, and so on until it finishes."""
+@pytest.mark.parametrize("first", [1, 2, 3])
+def test_cleanup_mode_after_kill_at_every_write(cluster, first):
+    """Kill the script after every third write in turn, until it finishes."""
     log = cluster.folder / "writes"
-    for killed_at in count(1):
-        cluster.reset()
+    log.write_text("")
+    answer = set_up_and_plan_drain(cluster)
+    for killed_at in count(first, 3):
+        if "/eviction" in log.read_text():  # until then, the cleanup must leave the plan applicable
+            cluster.reset()
+            answer = set_up_and_plan_drain(cluster)
         log.write_text("")
-        answer = set_up_and_plan_drain(cluster)
         kill = f'echo "$*" >>writes; [ $(wc -l <writes) -ne {killed_at} ] || kill -9 $SCRIPT_PID'
         result = cluster.apply(answer, code=None, KUBECTL=cluster.kubectl_with_write_hook("*", kill))
         if result.returncode == 0:
@@ -183,4 +187,6 @@ def test_cleanup_mode_after_kill_at_every_write(cluster):
         final_cordon = '"kubestow/temporary-cordon":null}},"spec":{"unschedulable":true}'
         drained = final_cordon in log.read_text()
         assert (cluster.cordoned(), cluster.leftovers()) == (["n1"] if drained else [], [])
+        if '"kubestow/lock":null' in log.read_text():  # the last write
+            break
     assert killed_at > 10

@@ -176,9 +176,14 @@ class Cluster:
         return {**self.plane.environment, "TMPDIR": str(self.folder), **variables}
 
     def kubectl_with_write_hook(self, pattern, command):
-        """Return a KUBECTL that runs a command after each write whose arguments match a shell pattern."""
-        cases = f"get*|auth*|config*|*dryRun*) ;; {pattern}) {command} ;;"
-        (self.folder / "hook.sh").write_text(f'kubectl "$@" || exit\ncase "$*" in {cases} esac\n')
+        """Return a KUBECTL that runs a command after each write whose arguments match a shell pattern.
+
+        It is for the administrator, and so confirms each permission without a request.
+        """
+        cases = f"get*|config*|*dryRun*) ;; {pattern}) {command} ;;"
+        (self.folder / "hook.sh").write_text(
+            f'[ "$1" != auth ] || exit 0\nkubectl "$@" || exit\ncase "$*" in {cases} esac\n'
+        )
         return "sh hook.sh"
 
     def account(self, name, role):
