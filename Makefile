@@ -123,11 +123,12 @@ format: $(STAMP) ## sort imports, fix what ruff can fix, and format
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 
-examples: compiled ## update the command output in the manual, and the Python reference
+examples: compiled ## update the command output in the manual, and the references of Python and facts
 	PYTHONPATH=tests $(BIN)/python -m support.docs.manual
 	PYTHONPATH=tests $(BIN)/python -m support.docs.walkthroughs
 	PYTHONPATH=tests $(BIN)/python -m support.docs.extensions
 	PYTHONPATH=tests $(BIN)/python -m support.docs.python_reference
+	PYTHONPATH=tests $(BIN)/python -m support.docs.fact_table --write
 
 picture: $(STAMP) ## update the package diagram in docs/architecture.md
 	PYTHONPATH=tests $(BIN)/python -m support.docs.import_graph --write

@@ -103,6 +103,7 @@ nav:
       - reference/scenario-format.md
       - reference/measures.md
       - reference/formats.md
+      - reference/facts.md
       - reference/certificate-format.md
       - reference/schemas.md
       - releases.md

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 
-from ..models.errors import KubestowError
+from ..models.errors import OptionError
 from ..models.kubernetes.config import KubeSchedulerConfiguration
 from ..models.snapshot import Snapshot
 from .notes.unmodelled import with_pod_count
@@ -22,8 +22,8 @@ def with_profiles(snapshot: Snapshot, mapping: Mapping[str, str]) -> Snapshot:
     notes = list(snapshot.notes)
     for name, target in mapping.items():
         if target not in profiles:
-            raise KubestowError(
-                f"--scheduler-profile: there is no profile {target!r}; choose from {', '.join(profiles)}"
+            raise OptionError(
+                "--scheduler-profile", f"there is no profile {target!r}; choose from {', '.join(profiles)}"
             )
         profiles[name] = profiles[target].model_copy(update={"scheduler_name": name})
         text = (

@@ -5,6 +5,7 @@
     Exception
     ├── KubestowError            a user error: one line, exit code 2
     │   ├── ExtensionError       a mistake in a user's plugin or tier, which it names
+    │   ├── OptionError          an invalid value of an option: option, problem
     │   └── InputError           an error in an input: file, object, field, remedy
     └── InternalError            a bug in kubestow, exit code 70; carries a dump
         └── BoundContradiction   a bound that a known plan disproves
@@ -36,6 +37,19 @@ class KubestowError(Exception):
 
 class ExtensionError(KubestowError, ValueError):
     """A mistake in a user's plugin or tier. The message names it."""
+
+
+class OptionError(KubestowError):
+    """An invalid value of an option. A file that sets it reports the `problem` under its own field."""
+
+    def __init__(self, option: str, problem: str) -> None:
+        self.option = option
+        self.problem = problem
+        super().__init__(f"{option}: {problem}")
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        """Pickle both parts; by default the constructor would get only the joined line."""
+        return type(self), (self.option, self.problem), self.__dict__
 
 
 class InputError(KubestowError):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, Literal
 
+from .fact_rules import FactRule
 from .plan_model import DocumentModel, PlanModel, SparseModel
 
 if TYPE_CHECKING:
@@ -58,7 +59,7 @@ class SuggestedStep(PlanModel):
 
 
 class Fact(SparseModel):
-    """The rule that decides a cause. `reports.diagnosis.rules` lists the rules and their `values`.
+    """The rule that decides a cause. docs/reference/facts.md lists the rules and their `values`.
 
     Attributes
     ----------
@@ -72,7 +73,7 @@ class Fact(SparseModel):
 
     omitted_if_none = ("scope",)
 
-    rule: str
+    rule: FactRule
     objects: tuple[str, ...] = ()
     values: dict[str, str | int] = {}
     scope: Fact | None = None

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 from ..instances.inputs.placements import parse_placements, returned_placements
 from ..instances.writing import snapshot_json
-from ..models.errors import KubestowError
+from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE
 from ..models.output_file import write_file
 from ..models.snapshot import Snapshot
@@ -268,5 +268,5 @@ def _decide(
     seconds = time.monotonic() - start
     try:
         return returned_placements(snapshot, source, result), seconds
-    except KubestowError as error:
-        sys.exit(str(error).removeprefix(f"{source}: "))
+    except InputError as error:
+        sys.exit(str(InputError("", error.object, error.field, error.message)))

@@ -154,6 +154,11 @@ def test_notes_causes_and_conditions_are_not_parsed():
     ]
 
 
+def test_errors_are_not_stripped_of_their_field():
+    """`OptionError` and `InputError` have the field and the problem apart."""
+    assert modules_matching(r"str\(\w*error\)\.remove(prefix|suffix)") == []
+
+
 def test_only_the_tiers_module_parses_their_names():
     parsing = rf'LEVEL_TIER_PATTERN|\btier(\.name)?{TAKEN_APART}|"(weight|scheduled|violations|evicted)\["'
     assert modules_matching(parsing) == ["_aliases", "models.tiers"]

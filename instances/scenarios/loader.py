@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
-from ...models.errors import KubestowError
+from ...models.errors import OptionError
 from ...models.inputs.scenario import SECOND, Delays, Scenario
 from ...models.inputs.study_file import gates_as_text
 from ...models.kubernetes.base import parse_timestamp
@@ -184,8 +184,8 @@ class _Loader:
         try:
             text = gates_as_text(value) if isinstance(value, dict) else section.text("featureGates", "")
             scenario_gates = FeatureGates.parse(text)
-        except KubestowError as error:
-            raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
+        except OptionError as error:
+            raise section.error("featureGates", error.problem) from None
         return FeatureGates(
             scenario_gates.off | self._gates.off,
             unmodelled=scenario_gates.unmodelled | self._gates.unmodelled,
@@ -204,8 +204,8 @@ def _with_length(top: Section, scenario: Scenario) -> Scenario:
     load = top.number("load", 1.0)
     try:
         scenario = with_load(scenario, load) if top.has("load") else scenario
-    except KubestowError as error:
-        raise top.error("load", str(error).removeprefix("load ")) from None
+    except OptionError as error:
+        raise top.error("load", error.problem) from None
     if scenario.warm_up >= scenario.duration:
         raise top.error(
             "warmUp", f"must be shorter than the run, which takes {scenario.duration / SECOND:g}s"

@@ -7,7 +7,7 @@ from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any, Final, cast, get_args
 
-from ...models.errors import KubestowError
+from ...models.errors import OptionError
 from ...models.inputs.scenario import (
     SECOND,
     Action,
@@ -109,12 +109,12 @@ def expected_pods(action: Action) -> float:
 def with_load(scenario: Scenario, load: object) -> Scenario:
     """Return a scenario whose jobs arrive `load` times as fast; raise KubestowError if that is invalid."""
     if isinstance(load, bool) or not isinstance(load, int | float) or not 0 < load < math.inf:
-        raise KubestowError(f"load must be a positive number, not {load!r}")
+        raise OptionError("load", f"must be a positive number, not {load!r}")
     if not any(isinstance(event.action, Arrivals | JobTable) for event in scenario.events):
-        raise KubestowError(f"load scales arrivals, and {scenario.name} has none; remove it")
+        raise OptionError("load", f"scales arrivals, and {scenario.name} has none; remove it")
     events = tuple(replace(event, action=_scaled(event.action, load)) for event in scenario.events)
     if (expected := sum(expected_pods(event.action) for event in events)) > MAX_PODS:
-        raise KubestowError(f"load {load} would create {expected:.4g} pods; the limit is {MAX_PODS}")
+        raise OptionError("load", f"{load} would create {expected:.4g} pods; the limit is {MAX_PODS}")
     scenario = replace(scenario, events=events)
     return until_jobs_end(scenario) if scenario.is_open_ended else scenario
 
@@ -156,7 +156,7 @@ def _scaled(action: Action, load: float) -> Action:
     elif isinstance(action, JobTable):
         action = replace(action, speed=action.speed * load)
         if not action.jobs[-1].at < action.speed * _MAX_SECONDS * SECOND:
-            raise KubestowError(f"load {load} would spread the jobs over more than 60 years")
+            raise OptionError("load", f"{load} would spread the jobs over more than 60 years")
     return action
 
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
 
 from pydantic import ValidationError
 
-from ...models.errors import InputError, KubestowError
+from ...models.errors import InputError, KubestowError, OptionError
 from ...models.inputs.study_file import OwnScheduler, Scheduler, Source
 from ...models.inputs.suite import Suite, SuiteInstance
 from ...models.kubernetes.features import OPT_IN_SINCE, FeatureGates
@@ -259,9 +259,9 @@ def _version(section: Section, default: KubeVersion | None) -> KubeVersion | Non
     def parse(value: Any) -> KubeVersion:
         # 1.36 without quotation marks is a number in YAML
         try:
-            return KubeVersion.parse(str(value), option="kubeVersion")
-        except KubestowError as error:
-            raise ValueError(str(error).removeprefix("kubeVersion: ")) from None
+            return KubeVersion.parse(str(value))
+        except OptionError as error:
+            raise ValueError(error.problem) from None
 
     version: KubeVersion | None = section.parsed("kubeVersion", parse, default)
     return version
@@ -276,8 +276,8 @@ def _gates(section: Section) -> Mapping[str, bool]:
     if (text := section.parsed("featureGates", lambda value: value, None)) and isinstance(text, str):
         try:
             parsed = FeatureGates.parse(text)
-        except KubestowError as error:
-            raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
+        except OptionError as error:
+            raise section.error("featureGates", error.problem) from None
         return dict.fromkeys(parsed.off, False) | dict.fromkeys(parsed.on, True)
     gates = section.mapping("featureGates")
     for name, value in gates.items():
@@ -286,8 +286,8 @@ def _gates(section: Section) -> Mapping[str, bool]:
     flag_value = ",".join(f"{name}={str(value).lower()}" for name, value in gates.items())
     try:
         FeatureGates.parse(flag_value)
-    except KubestowError as error:
-        raise section.error("featureGates", str(error).removeprefix("--feature-gates: ")) from None
+    except OptionError as error:
+        raise section.error("featureGates", error.problem) from None
     return gates
 
 

@@ -22,7 +22,7 @@ from pydantic import (
 )
 from pydantic.alias_generators import to_camel
 
-from ..errors import KubestowError
+from ..errors import OptionError
 from ..kubernetes.base import parse_duration
 from ..kubernetes.features import FeatureGates
 from ..kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
@@ -50,14 +50,14 @@ Seeds = Annotated[
 """A list of seeds, or their number."""
 
 
-def _as_validator(parse: Callable[[Any], Any], prefix: str) -> Callable[[Any], Any]:
-    """Wrap the parser of a command-line option as a validator, removing the option's `prefix` from errors."""
+def _as_validator(parse: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Wrap the parser of a command-line option as a validator, whose errors omit the option."""
 
     def read(value: Any) -> Any:
         try:
             return parse(value)
-        except KubestowError as error:
-            raise ValueError(str(error).removeprefix(prefix)) from None
+        except OptionError as error:
+            raise ValueError(error.problem) from None
 
     return read
 
@@ -102,8 +102,8 @@ Argument = Annotated[Any, BeforeValidator(_scalar_or_list)]
 """A `Scalar`, or a tuple of them to sweep."""
 
 Path = Annotated[str, Field(min_length=1)]
-Version = Annotated[KubeVersion, BeforeValidator(_as_validator(_parse_version, "--kube-version: "))]
-Gates = Annotated[str, BeforeValidator(_as_validator(gates_as_text, "--feature-gates: "))]
+Version = Annotated[KubeVersion, BeforeValidator(_as_validator(_parse_version))]
+Gates = Annotated[str, BeforeValidator(_as_validator(gates_as_text))]
 
 
 class StudyPart(BaseModel):

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
-from ..errors import KubestowError
+from ..errors import OptionError
 from .kube_version import KubeVersion
 
 KNOWN_GATES: Mapping[str, str] = MappingProxyType(
@@ -156,9 +156,9 @@ class FeatureGates:
                 unmodelled.add(name)
             elif name not in KNOWN_GATES:
                 choices = ", ".join(sorted(KNOWN_GATES))
-                raise KubestowError(f"--feature-gates: unknown gate '{name}'; choose from {choices}")
+                raise OptionError("--feature-gates", f"unknown gate '{name}'; choose from {choices}")
             if not sep or value.lower() not in ("true", "false"):
-                raise KubestowError(f"--feature-gates: {name}={value}: the value must be true or false")
+                raise OptionError("--feature-gates", f"{name}={value}: the value must be true or false")
             values[name] = value.lower() == "true"
         off = frozenset(name for name, on in values.items() if not on)
         opted_in = frozenset(name for name in OPT_IN_SINCE if values.get(name))

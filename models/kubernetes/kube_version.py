@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from enum import StrEnum
 
-from ..errors import KubestowError
+from ..errors import OptionError
 from ..notes import Unmodelled
 
 _VERSION = re.compile(r"v?(\d+\.\d+)(\.\d+([-+][\w.+-]+)?)?", re.ASCII)
@@ -37,7 +37,7 @@ class KubeVersion(StrEnum):
             if match is not None and match[1] == version.value:
                 return version
         choices = ", ".join(version.value for version in cls)
-        raise KubestowError(f"{option}: {text!r} is not a supported release; choose from {choices}")
+        raise OptionError(option, f"{text!r} is not a supported release; choose from {choices}")
 
 
 DEFAULT_KUBE_VERSION = KubeVersion.V1_36

@@ -332,6 +332,7 @@ class CoreRule(PlanModel):
     `counts` applies to spread constraints.
     """
 
+    key: str | None = None  # identifies the rule for `check`, whatever its `text`
     kind: str
     object: str
     field: str

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple, Unpack, cast
 
 from ...models.pending import Fact
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ...models.fact_rules import FactRule, FactValues
     from ...models.pending import CauseKind
 
 
@@ -24,12 +25,13 @@ class RootCause(NamedTuple):
 
 
 def fact(
-    rule: str,
+    rule: FactRule,
     /,
     *objects: str,
     scope: Fact | None = None,
     also: Iterable[Fact | None] = (),
-    **values: str | int,
+    **values: Unpack[FactValues],
 ) -> Fact:
     """Return a fact of one of the rules in `reports.diagnosis.rules`."""
-    return Fact(rule=rule, objects=objects, values=values, scope=scope, also=tuple(filter(None, also)))
+    by_name = cast("dict[str, str | int]", values)
+    return Fact(rule=rule, objects=objects, values=by_name, scope=scope, also=tuple(filter(None, also)))

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.resource_api import (
         DeviceSelector,
         DeviceSubRequest,
@@ -85,7 +86,7 @@ def unusable_objects(cluster: Cluster, i: int) -> Iterator[Fact]:
     pod, storage, snapshot = cluster.pods[i].pod, storage_of(cluster), cluster.snapshot
     for use in uses_of(cluster).of(i).claims:
         if (claim := storage.claims.get(use.key)) is None:
-            rule = "ephemeral-claim" if use.ephemeral else "absent"
+            rule: FactRule = "ephemeral-claim" if use.ephemeral else "absent"
             yield fact(rule, use.key, type="PersistentVolumeClaim")
         elif claim.metadata.deletion_timestamp:
             yield fact("deleted-claim", use.key, type="PersistentVolumeClaim")

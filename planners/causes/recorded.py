@@ -12,10 +12,11 @@ from .scopes import selector_of
 
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.pending import Fact
 
 _ABOUT_CLAIMS: Final = {"unbound", "persistent volumes", "volume node affinity", "free storage"}
-_RULE_BY_SUBJECT: Final = {"taint": "recorded-taint", "too many pods": "pod-limit"}
+_RULE_BY_SUBJECT: Final[dict[str, FactRule]] = {"taint": "recorded-taint", "too many pods": "pod-limit"}
 
 
 def without_nodes(cluster: Cluster, i: int) -> Fact:

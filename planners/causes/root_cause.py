@@ -55,10 +55,11 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
+    from ...models.fact_rules import FactRule
     from ...models.pending import Fact
 
 # The rule of each filter that depends on other pods, and the special rules that a shortfall's fact marks.
-_CONSTRAINTS: Final = {
+_CONSTRAINTS: Final[dict[str, FactRule]] = {
     names.POD_TOPOLOGY_SPREAD: "spread",
     names.INTER_POD_AFFINITY: "anti-affinity",
     names.NODE_PORTS: "host-port",
@@ -66,7 +67,7 @@ _CONSTRAINTS: Final = {
     names.VOLUME_RESTRICTIONS: "volume-in-use",
     names.QUEUE_QUOTA: "queue-quota",
 }
-_SPECIAL_CONSTRAINTS: Final = {
+_SPECIAL_CONSTRAINTS: Final[dict[tuple[str, str], FactRule]] = {
     (names.POD_TOPOLOGY_SPREAD, "minDomains"): "min-domains",
     (names.INTER_POD_AFFINITY, "selector"): "affinity",
     (names.NODE_VOLUME_LIMITS, "limit"): "volume-limit",
@@ -190,7 +191,7 @@ def _confined(cluster: Cluster, i: int, plugin: str) -> RootCause | None:
         return RootCause("pinned", fact("node-name"))
     if plugin != names.NODE_AFFINITY:
         return None
-    rule = "selector-and-volumes-elsewhere" if locations else "selector-elsewhere"
+    rule: FactRule = "selector-and-volumes-elsewhere" if locations else "selector-elsewhere"
     return RootCause("nodes", fact(rule, selector=selector_of(cluster, i)))
 
 
@@ -224,7 +225,7 @@ def _unmatched_selector(cluster: Cluster, i: int, reaching: Bools, selected: Boo
         ]
         return fact("zone-conflict", also=immediate[:1], selector=selector, location=locations[0].selector)
     has_volumes = not reaching.all() and (locations or uses_unbound_claim(cluster, i))
-    rule = "selector-and-volumes" if has_volumes else "selector"
+    rule: FactRule = "selector-and-volumes" if has_volumes else "selector"
     places = [fact("volume-location", location=each.selector) for each in locations[:1] if selected.any()]
     return fact(rule, also=(*places, *missing_labels(cluster, i)), selector=selector)
 
@@ -260,7 +261,7 @@ def _transient_cause(filters: PodFilters, eligible: Bools) -> RootCause | None:
     return RootCause("constraint", fact(rule, scope=scope, also=also, subject=shortfalls[0].what, **values))
 
 
-def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: str) -> list[Fact]:
+def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: FactRule) -> list[Fact]:
     """Return how a pod gets past the one that keeps it off a node by a host port or anti-affinity."""
     pod, holder = cluster.pods[i].pod, cluster.pods[cluster.pod_index[holder_key]].pod
     if pod.metadata.controller and owner_key(pod) == owner_key(holder):

@@ -20,12 +20,13 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.plugins.node_resources_fit import ResourceRequests
     from ...framework.state.state import State
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.pod import Pod
     from ...models.pending import CauseKind
 
 _MAX_NODE_SETS: Final = 64
 # The kubelet itself reports all but extended resources.
-_RULE_IF_ABSENT: Final = {
+_RULE_IF_ABSENT: Final[dict[str, FactRule]] = {
     "cpu": "no-allocatable",
     "memory": "no-allocatable",
     "ephemeral-storage": "no-local-storage",

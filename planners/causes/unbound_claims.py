@@ -28,6 +28,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
     from ...models.pending import Fact
 
@@ -164,7 +165,7 @@ def _provisioning_problem(
     verdicts = provisioning_verdicts(cluster, requirements_of(storage_of(cluster), claim))[nodes]
     if not verdicts.any():
         return None
-    rule = "storage-capacity" if (verdicts == NO_SPACE).any() else "allowed-topologies"
+    rule: FactRule = "storage-capacity" if (verdicts == NO_SPACE).any() else "allowed-topologies"
     return fact(rule, name) if verdicts.all() else fact(rule, name, partly=True)
 
 

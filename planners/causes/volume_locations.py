@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.node import Node
     from ...models.kubernetes.storage import PersistentVolume
     from ...models.pending import Fact
@@ -82,7 +83,7 @@ def mislabelled_nodes(cluster: Cluster, key: str, values: Iterable[str]) -> Iter
         yield from ((node, wanted[each.lower()]) for each in aliases if each.lower() in wanted)
 
 
-def label_fact(rule: str, node: Node, key: str, value: str) -> Fact:
+def label_fact(rule: FactRule, node: Node, key: str, value: str) -> Fact:
     """Return the fact that a node lacks a label, with any other value that it has."""
     actual = node.metadata.labels.get(key)
     also = fact("no-value") if actual is None else fact("actual-value", actual)

@@ -20,7 +20,7 @@ from __future__ import annotations
 
 import json
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...framework.build import build_cluster
 from ...framework.state.state import State
@@ -31,12 +31,13 @@ from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
 from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
-from ..diagnosis.why.reasons import lifted, reasons_of
+from ..diagnosis.why.reasons import lifted
 from ..diagnosis.why.spread_counts import spread_counts_field
 from ..diagnosis.why.subjects import find_subject
 from .exhaustive import MAX_NODES, places_any
 from .recount import counting_errors
 from .shapes import require_answer
+from .stored_rules import StoredRules
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
@@ -50,23 +51,6 @@ if TYPE_CHECKING:
 # The fields of an answer, and of its `tier`, that come without evidence.
 _UNCHECKED = ("status", "greedy", "greedyMessages", "roundsAsked", "beside", "allCores", "rootCause")
 _UNCHECKED_OF_TIER = ("bestBound", "withBound", "proven", "certain")
-
-_REWORDED: Final = {
-    "has devices that only some nodes reach": "is allocated devices on specific nodes",
-    "does not tolerate every taint of devices": "does not tolerate some device taints",
-    "evictions against a budget": "PodDisruptionBudget violations",
-    "that asks for nothing": "with no requirements",
-    "which no profile of the configuration has": "which matches no scheduler profile",
-    "of which no member is tried": "which is not ready for scheduling",
-    "a pod takes one of its node's slots": "the node's pod limit",
-    "is a disk that is named directly": "is an inline disk",
-    "is reached from some nodes only": "is restricted to specific nodes",
-    "nodes attach so many volumes of driver": "volume attachment limit of driver",
-    " and no more": "",
-    "it is being deleted and still holds what it had": "resources held by terminating pods",
-    "they are being deleted and still hold what they had": "resources held by terminating pods",
-}
-"""Maps phrases in the rule texts of version 0.1 to today's. A rule is identified by its text."""
 
 
 class Finding(NamedTuple):
@@ -155,25 +139,22 @@ def _check_core(
     snapshot: Snapshot, query: Snapshot, subject: Subject, document: Mapping[str, Any]
 ) -> Iterator[Finding]:
     """Check a core: each rule is in the input, none is redundant, and together they block the pods."""
-    by_identity = _rules_by_identity(subject)
-    core: list[Reason] = []
-    identities = [(row["kind"], row["object"], row["field"], row["text"]) for row in document["core"]]
-    # A text that matches no rule may be in the wording of an earlier version.
-    identities = [key if key in by_identity else (*key[:3], current_wording(key[3])) for key in identities]
-    if len(set(identities)) < len(identities):
+    stored = StoredRules(subject)
+    named = [stored.find(row) for row in document["core"]]
+    core = [reason for reason in named if reason is not None]
+    if len(set(core)) < len(core):
         yield Finding("each rule appears once", False, "a rule appears twice in the core")
         return
-    for key, row in zip(identities, document["core"], strict=True):
-        reason = by_identity.get(key)
-        claim = f"{row['object']}: {row['text']}"
+    for reason, row in zip(named, document["core"], strict=True):
+        text = reason.text if reason and row.get("key") else row["text"]
         holds = reason is not None and _matches_row(subject, reason, row)
-        yield Finding(claim, holds, "looked up in the input")
+        yield Finding(f"{row['object']}: {text}", holds, "looked up in the input")
         if reason is None:
             return
-        core.append(reason)
-    is_undecided = document["answer"] == "open"
-    others = [rule for rule in by_identity.values() if all(rule.lift is not each.lift for each in core)]
-    rules = list(by_identity.values())
+        if text != row["text"]:
+            yield Finding(f"the answer's wording of that rule: {row['text']}", None, "not examined")
+    is_undecided, rules = document["answer"] == "open", stored.rules
+    others = [rule for rule in rules if all(rule.lift is not each.lift for each in core)]
     for reason, row in zip(core, document["core"], strict=True):
         yield _check_rule_is_needed(query, reason, row, others, rules, undecided=is_undecided)
     # `"beside": "what runs"` says that the subject was tried with only the running pods. The domains were
@@ -186,20 +167,6 @@ def _check_core(
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
         return
     yield from _check_core_blocks(snapshot, query, subject, core, others, document)
-
-
-def _rules_by_identity(subject: Subject) -> dict[tuple[Any, ...], Reason]:
-    """Return the subject's rules by the (kind, object, field, text) under which an answer may name them.
-
-    A rule of another system, such as Kueue, is translated into a rule of the pod or group, and appears under
-    both identities. That is harmless, because lifting a rule twice is the same as lifting it once.
-    """
-    by_identity: dict[tuple[Any, ...], Reason] = {}
-    for rule in reasons_of(subject):
-        if rule.translated_rule is not None:
-            by_identity[rule.translated_rule.identity] = rule
-        by_identity.update({each.identity: each for each in (*rule.merged_rules, rule)})
-    return by_identity
 
 
 def _check_rule_is_needed(
@@ -217,7 +184,7 @@ def _check_rule_is_needed(
         to_lift = [rule for rule in all_rules if rule is reason]
     else:
         to_lift = [rule for rule in all_rules if rule is reason or rule in others]
-    claim = f"placeable without this rule: {row['text']}"
+    claim = f"placeable without this rule: {reason.text}"
     return _check_by_replay(claim, lifted(query, to_lift), evidence, undecided=undecided)
 
 
@@ -462,13 +429,3 @@ def cost_mismatch(snapshot: Snapshot, best: Outcome, forced: Outcome, document: 
 
 def _evicted(cluster: Cluster, outcome: Outcome) -> list[str]:
     return sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating)
-
-
-# -- answers of version 0.1 --
-
-
-def current_wording(text: str) -> str:
-    """Return a stored rule text as `explain --why` writes it now."""
-    for old, new in _REWORDED.items():
-        text = text.replace(old, new)
-    return text

@@ -10,6 +10,7 @@ from typing import Any, Final
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from ...models.fact_rules import FactRule
 from ...models.inputs.step_costs import REPAIR
 from ...models.pending import Fix, PendingCause, PendingSummary, StartingPods
 from ..terminal.entries import Entry, entries_section
@@ -35,7 +36,7 @@ _COMMANDS: Final = {
     **dict.fromkeys(("quota", "nodes", "pinned", "size", "constraint"), _SUGGEST),
 }
 """The command to suggest for each kind of cause. Other kinds get `explain`."""
-_HOLDS_WITH_STEPS: Final = ("no-flavor", "short-group")
+_HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group")
 """The rules that keep pods from being tried, and that a step of `suggest` can change."""
 
 

@@ -12,7 +12,10 @@ Their fields are the fact's `values`, and:
 from typing import Final
 
 from ...framework.definitions.rights import RIGHTS
+from ...models.fact_rules import FactRule
 from ...models.kubernetes.annotations import IS_DEFAULT_CLASS, SELECTED_NODE
+
+_Words = dict[FactRule, tuple[str, str]]
 
 _LOSES_DATA: Final = "recreate the PersistentVolumeClaim, which loses its data"
 _CREATE_VOLUME: Final = "create a matching PersistentVolume, or use a StorageClass that has a provisioner"
@@ -21,7 +24,7 @@ _UNSELECT: Final = f"remove the claim's annotation {SELECTED_NODE}"
 _RELABEL: Final = "kubectl label --overwrite node {node} {label}"
 _EXCLUDES: Final = "excludes all {scope} that have free capacity"
 
-_SCOPES: Final = {
+_SCOPES: Final[_Words] = {
     "any-node": ("eligible nodes", ""),
     "selected-nodes": ("nodes with {selector}", ""),
     "named-nodes": ("nodes selected by name", ""),
@@ -29,7 +32,7 @@ _SCOPES: Final = {
     "volume-nodes": ("nodes that hold the local volumes", ""),
     "free-volume-nodes": ("eligible nodes with a free volume for each claim", ""),
 }
-_BEFORE_ANY_NODE: Final = {
+_BEFORE_ANY_NODE: Final[_Words] = {
     "queue": ("{reason}", ""),
     "no-flavor": ("{reason}", ""),
     "gate": ("held by scheduling gate {gates}", "check the controller that set the gate, or remove it"),
@@ -64,7 +67,7 @@ _BEFORE_ANY_NODE: Final = {
     "empty-device-class": ("no ResourceSlice has a device that matches DeviceClass {device_class}", ""),
     "device-selector": ("no device of class {device_class} matches the selector {selector}", ""),
 }
-_NODES: Final = {
+_NODES: Final[_Words] = {
     "no-nodes": ("the cluster has no nodes", ""),
     "recorded": ("the input has no Nodes, but the scheduler reported: {message}", ""),
     "recorded-shortage": ("the request is {objects}", "request less than {objects}, or add a node"),
@@ -119,7 +122,7 @@ _NODES: Final = {
     "taint": ("taints such as {taint} exclude all {scope}", ""),
     "no-worker": ("", "add a worker, or remove the taint so that the control plane runs pods"),
 }
-_VOLUMES: Final = {
+_VOLUMES: Final[_Words] = {
     "empty-zone": (
         "the volumes are in {location}, which has no nodes",
         f"add a node there, or {_LOSES_DATA}",
@@ -222,7 +225,7 @@ _VOLUMES: Final = {
         "add a node in an allowed topology, or use another class",
     ),
 }
-_CAPACITY: Final = {
+_CAPACITY: Final[_Words] = {
     "unhealthy-devices": (
         "unhealthy devices: the allocatable {resource} of {objects} is below capacity",
         "check the devices and the log of their device plugin",
@@ -251,7 +254,7 @@ _CAPACITY: Final = {
     "devices": ("no free devices for the ResourceClaims on {scope}", ""),
     "may-evict": ("", "with --evict, more may fit by preemption"),
 }
-_OTHER_PODS: Final = {
+_OTHER_PODS: Final[_Words] = {
     "spread": (f"topology spread over {{subject}} {_EXCLUDES}", ""),
     "min-domains": (
         f"topology spread over {{subject}} (minDomains {{minDomains}}, but {{domains}} eligible) {_EXCLUDES}",
@@ -289,7 +292,7 @@ _OTHER_PODS: Final = {
     "extra-right": ("can fit by a preemption, but kube-scheduler does not {right}", ""),
 }
 _CROWDED: Final = "share one {key} despite their preferred anti-affinity, which this goal does not count"
-_PLANS: Final = {
+_PLANS: Final[_Words] = {
     "cannot-move": ("{objects} cannot move: {also}", ""),
     "left-over": ("{objects} would be left over: {also}", ""),
     "emptiest-domain": ("cannot move to {domain}, which has the fewest: {also}", ""),

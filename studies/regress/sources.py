@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...instances.profiles import with_profiles
-from ...models.errors import InputError, KubestowError
+from ...models.errors import InputError, KubestowError, OptionError
 from ...models.inputs.suite import SuiteRound, rules_of
 from ...models.kubernetes.features import FeatureGates
 from ..scenario_runs import ScenarioOrigin
@@ -80,8 +80,7 @@ def with_served_pods(round_: SuiteRound, suite: Suite, served: Collection[str]) 
     added = {name: suite.scheduler_profiles.get(name, profile) for name, profile in added.items()}
     try:
         snapshot = with_profiles(round_.snapshot, added)
-    except KubestowError as error:
-        problem = str(error).removeprefix("--scheduler-profile: ")
-        return replace(round_, snapshot=None, error=f"{round_.name}: schedulerProfiles: {problem}")
+    except OptionError as error:
+        return replace(round_, snapshot=None, error=f"{round_.name}: schedulerProfiles: {error.problem}")
     rules = [round_.rules, *(f"scheduler {name} as {profile}" for name, profile in added.items())]
     return replace(round_, snapshot=snapshot, rules=", ".join(rules))

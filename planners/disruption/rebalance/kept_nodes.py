@@ -95,8 +95,8 @@ def _needed_node(round_: MoveRound, end: State, n: int, in_use: Bools) -> Iterat
     targets[n] = False
     alone, crowded_out = blocked_moves(move_cluster, end, pods, targets)
     for cause in alone or crowded_out:
-        rule = "cannot-move" if alone else "left-over"
-        yield KeptNode(node=name, fact=fact(rule, *cause.pods, also=[cause.fact]))
+        why = fact("cannot-move" if alone else "left-over", *cause.pods, also=[cause.fact])
+        yield KeptNode(node=name, fact=why)
     if pods and not (alone or crowded_out):
         limit = round_.mobility.requested_max_moves
         if limit is not None:

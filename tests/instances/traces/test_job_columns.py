@@ -302,7 +302,7 @@ def test_limit_on_pods_counts_all_streams(tmp_path):
     with pytest.raises(InputError, match=r"events\[1\].arrivals.rate: .* 160,000 pods; the limit is 150000"):
         load_scenario(write_scenario(tmp_path, jobs, stream("a", 1000, 60), duration=60))
     scenario = load_scenario(write_scenario(tmp_path, jobs, stream("a", 500, 60), duration=60))
-    with pytest.raises(KubestowError, match=r"load 2 would create 1\.6e\+05 pods"):
+    with pytest.raises(KubestowError, match=r"load: 2 would create 1\.6e\+05 pods"):
         with_load(scenario, 2)
     with pytest.raises(InputError, match="rate: must be less than 1e12"):
         load_scenario(write_scenario(tmp_path, stream("a", 10**12, 60), duration=60))

@@ -6,10 +6,12 @@ The *subject* is the pending pod or group in question. A *reason* is one rule th
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from dataclasses import field as dataclass_field
 from functools import cached_property
+from hashlib import sha256
 from typing import TYPE_CHECKING, Any
 
 from .....models.released_names import with_released_names
@@ -45,6 +47,8 @@ class Reason:
         identity.
     facts : mapping
         The rule's parameters as JSON values, such as `{"key": "zone", "value": "a"}` for a nodeSelector.
+    source : object
+        The data behind `text` that `facts` lack: JSON values or parts of manifests. It is part of `key`.
     permanent : bool
         Whether it excludes every node, including new ones, whatever other pods do.
     translated_rule : Reason or None
@@ -60,6 +64,7 @@ class Reason:
     text: str
     lift: Lift
     facts: Mapping[str, Any] = dataclass_field(default_factory=dict)
+    source: Any = None
     location: str = ""
     permanent: bool = False
     translated_rule: Reason | None = None
@@ -68,6 +73,7 @@ class Reason:
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""
         return {
+            "key": self.key,
             "kind": self.kind,
             "object": self.object,
             "field": self.field,
@@ -77,8 +83,20 @@ class Reason:
         }
 
     @property
+    def key(self) -> str:
+        """Identifies the rule in stored answers. It changes with the rule, but not with its `text`."""
+        if self.translated_rule is not None:
+            return self.translated_rule.key
+        data = json.dumps(
+            [self.object, self.field, dict(self.facts), self.source],
+            sort_keys=True,
+            default=lambda part: part.model_dump(mode="json", by_alias=True, exclude_defaults=True),
+        )
+        return f"{self.kind}-{sha256(data.encode()).hexdigest()[:12]}"
+
+    @property
     def identity(self) -> tuple[str, str, str, str]:
-        """A key that distinguishes it from every other reason of the round."""
+        """Identifies the rule in answers without a `key`."""
         return self.kind, self.object, self.field, self.text
 
 

@@ -69,6 +69,7 @@ def _unusable_claim_reasons(subject: Subject, info: PodInfo, problem: str) -> It
         object=f"Pod {info.key}",
         field="spec.resourceClaims",
         text=problem,
+        source=problem,
         lift=on_specs({info.key}, "resource_claims", set_to(())),
     )
 
@@ -88,6 +89,7 @@ def _unallocated_claim_reasons(claim: ResourceClaim, *, tainted: bool) -> Iterat
             object=owner,
             field=path,
             text=f"claim {claim.key} requests {_describe(request)}",
+            source=request,
             lift=partial(_without_claim_request, claim.key, request.name),
             facts={"claim": claim.key, "request": request.name},
         )

@@ -55,10 +55,15 @@ def _limits(subject: Subject) -> Iterator[Reason]:
         ("--never-evict", "never", (), f"no eviction of {listed([str(pods) for pods in limits.never])}"),
         ("--rights", "rights", "full", "only preemptions that kube-scheduler makes"),
     ):
-        if getattr(limits, field) != unset:
+        if (value := getattr(limits, field)) != unset:
             lift = at(f"limits.{field}", set_to(unset))
             yield Reason(
-                kind="limit", object="the limits on evictions", field=option, text=f"limit: {text}", lift=lift
+                kind="limit",
+                object="the limits on evictions",
+                field=option,
+                text=f"limit: {text}",
+                lift=lift,
+                source=list(map(str, value)) if isinstance(value, tuple) else value,
             )
 
 

@@ -134,6 +134,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             field=path,
             text=f"required node affinity {terms if terms.strip('()') else 'with no requirements'}",
             lift=on_specs(subject.keys_of_class(info), _AFFINITY, set_to(None)),
+            source=required,
         )
         return
     [term] = required.node_selector_terms

@@ -58,6 +58,7 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 field="PodTopologySpreadArgs.defaultConstraints",
                 text="default constraints " + ", ".join(map(_describe, parsed)),
                 lift=on_specs(subject.keys_of_class(info), SPREAD, set_to((_SOFT,))),
+                source=[(each.topology_key, each.max_skew, each.min_domains) for each in parsed],
             )
         return
     for constraint in parsed:
@@ -68,6 +69,7 @@ def _spread(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             text=f"topologySpreadConstraint {_describe(constraint)}",
             lift=on_specs(subject.keys_of_class(info), SPREAD, partial(_softened, constraint.topology_key)),
             facts={"constraint": constraint.index},
+            source=constraints[constraint.index],
         )
 
 
@@ -121,6 +123,7 @@ def _own_terms(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                     subject.keys_of_class(info), f"affinity.{attribute}.{REQUIRED}", dropping(term)
                 ),
                 facts={"term": number},
+                source=term,
             )
 
 
@@ -165,4 +168,5 @@ def _terms_of_others(subject: Subject) -> Iterator[Reason]:
             text=f"{text} of {'a running pod' if len(keys) == 1 else f'{len(keys)} running pods'}",
             lift=on_specs(set(keys), f"affinity.pod_anti_affinity.{REQUIRED}", dropping(*terms)),
             facts={"pods": keys, "topologyKey": terms[0].topology_key},
+            source=terms,
         )

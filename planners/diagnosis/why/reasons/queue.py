@@ -69,6 +69,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             object=f"Pod {info.key}",
             field="spec.schedulerName",
             text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
+            source=info.scheduler,
             lift=on_specs(subject.keys_of_class(info), "scheduler_name", set_to(first_profile)),
         )
 
@@ -90,6 +91,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             object=owner,
             field="spec.schedulingGroup" if not reference.workload else "spec.workloadRef",
             text=f"the group {group.key}, which is not in the input",
+            source=group.key,
             lift=on_pods(members, _without_group),  # no pod refers to the missing group any more
         )
         return

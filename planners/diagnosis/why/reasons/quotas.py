@@ -89,6 +89,7 @@ def _quota_limits(subject: Subject) -> Iterator[Reason]:
                 text=f"quota of {limit}, with {quota.text(used)} in use",
                 lift=at("quotas", at("limit", set_to(None), name=name)),
                 facts={"resource": quota.resource, "limit": quota.limit, "used": used},
+                source=quota.name,
             )
 
 
@@ -109,6 +110,7 @@ def _lending_limits(usage: QuotaUsage, own_quotas: Collection[str]) -> Iterator[
                 text=f"lending limit of {quota.text(lent)} {resource}, which keeps {quota.text(idle)} idle",
                 lift=partial(_lending_all, name),
                 facts={"resource": quota.resource, "limit": lent, "used": usage.usage[name]},
+                source=quota.name,
             )
 
 

@@ -1,0 +1,187 @@
+"""The rules and values that a `Fact` can have (docs/reference/facts.md).
+
+Stored answers name them, so none may be removed. `reports.diagnosis.rules` has their words.
+"""
+
+from typing import Literal, TypedDict
+
+FactRule = Literal[
+    # Scopes
+    "any-node",
+    "selected-nodes",
+    "named-nodes",
+    "volume-zone",
+    "volume-nodes",
+    "free-volume-nodes",
+    # Before any node is tried
+    "queue",
+    "no-flavor",
+    "gate",
+    "own-gate",
+    "scheduler-name",
+    "short-group",
+    "untried-group",
+    "quota",
+    "message",
+    "absent",
+    "ephemeral-claim",
+    "deleted-claim",
+    "device-request",
+    "empty-device-class",
+    "device-selector",
+    # Nodes
+    "no-nodes",
+    "recorded",
+    "recorded-shortage",
+    "recorded-selector",
+    "recorded-claims",
+    "recorded-unbound",
+    "recorded-taint",
+    "no-other-node",
+    "no-other-worker",
+    "absent-node",
+    "own-node",
+    "node-name",
+    "selector",
+    "selector-elsewhere",
+    "selector-and-volumes",
+    "selector-and-volumes-elsewhere",
+    "absent-host",
+    "selected-label",
+    "other-value",
+    "absent-label",
+    "absent-topology",
+    "unlabelled-nodes",
+    "cordoned",
+    "unavailable",
+    "would-fit",
+    "node-issue",
+    "excluded-agent",
+    "bootstrap",
+    "fargate",
+    "taint",
+    "no-worker",
+    # Volumes
+    "empty-zone",
+    "absent-volume-node",
+    "volume-hostname",
+    "volume-label",
+    "no-value",
+    "actual-value",
+    "local-volume",
+    "last-in-zone",
+    "zone-conflict",
+    "immediate-class",
+    "separate-volumes",
+    "filter",
+    "unbound-claim",
+    "no-provisioner",
+    "empty-class",
+    "no-classes",
+    "no-default-class",
+    "released-volume",
+    "claimed-volume",
+    "volume-mismatch",
+    "volume-class",
+    "volume-elsewhere",
+    "volumes-taken",
+    "no-matching-volume",
+    "used-volume",
+    "volume-location",
+    "not-bound-yet",
+    "unsubmitted-binding",
+    "unsubmitted-claim",
+    "claim-selector",
+    "silent-provisioner",
+    "selected-node",
+    "absent-selected-node",
+    "storage-capacity",
+    "allowed-topologies",
+    # Capacity
+    "unhealthy-devices",
+    "not-offered",
+    "no-local-storage",
+    "no-huge-pages",
+    "no-allocatable",
+    "no-device-plugin",
+    "oversized",
+    "split-request",
+    "shortage",
+    "mixed-shortage",
+    "pod-limit",
+    "small-node",
+    "full-node",
+    "devices",
+    "may-evict",
+    # Other pods
+    "spread",
+    "min-domains",
+    "anti-affinity",
+    "affinity",
+    "host-port",
+    "own-replica",
+    "other-revision",
+    "further-node",
+    "taken-port",
+    "service-port",
+    "volume-limit",
+    "absent-driver",
+    "volume-in-use",
+    "queue-quota",
+    "other-filter",
+    "moved-spread",
+    "shared-volume",
+    "nominated",
+    "reserved",
+    "gang",
+    "unused",
+    "order",
+    "extra-right",
+    # Plans
+    "cannot-move",
+    "left-over",
+    "emptiest-domain",
+    "crowded",
+    "crowded-and-blocked",
+    "repair",
+    "larger-node",
+]
+
+
+class FactValues(TypedDict, total=False):
+    """The names and types of the values of all rules."""
+
+    claim: str
+    constraint: str
+    controller: str
+    count: int
+    device_class: str
+    difference: str
+    domain: str
+    domains: int
+    existing: int
+    gates: str
+    key: str
+    label: str
+    labels: str
+    location: str
+    locations: str
+    message: str
+    minDomains: int
+    needed: int
+    node: str
+    partly: int
+    priority: int
+    provisioner: str
+    quota: str
+    reason: str
+    repair: str
+    resource: str
+    right: str
+    scheduler: str
+    selector: str
+    state: str
+    subject: str
+    taint: str
+    taints: str
+    type: str
