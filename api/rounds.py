@@ -23,9 +23,9 @@ from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
 from ..models.plan_model import VerdictCondition
-from ..planners.causes.evidence import contradictions, observations
+from ..planners.causes.evidence import contradictions, observations, scheduler_faults
 from ..planners.causes.root_cause import root_cause
-from ..planners.causes.summary import pending_causes, pending_summary
+from ..planners.causes.summary import cause_of_pod, pending_causes, pending_summary
 from ..planners.certificates.certifier import certify
 from ..planners.comparison.sparing import sparing_prediction
 from ..planners.comparison.without_violations import with_alternative
@@ -123,7 +123,8 @@ def solve(
         with output_file(str(export_model)) as file:
             file.write_bytes(content)
     plan = with_alternative(solved, options, observer(progress).watch)
-    plan = plan.model_copy(update={"notes": (*plan.notes, *shortfall_notes(solved))})
+    recorded = contradiction_notes(scheduler_faults(cluster.snapshot, plan))
+    plan = plan.model_copy(update={"notes": (*plan.notes, *shortfall_notes(solved), *recorded)})
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
@@ -420,12 +421,13 @@ def explain(
     require_string("pod", pod)
     cluster = cluster_from(instance)
     snapshot = _with_limits(cluster, limits)
+    cause_of = root_cause if alone else cause_of_pod
     document = explain_pod(
         snapshot,
         pod_key(cluster, pod),
         alone=alone,
         watch=observer(progress).watch,
-        diagnose=lambda *pod_in_state: root_cause_document(root_cause(*pod_in_state)),
+        diagnose=lambda *pod_in_state: root_cause_document(cause_of(*pod_in_state)),
     )
     predicted = {document["pod"]: None if document["node"] else document["message"]}
     if recorded := observations(snapshot, predicted):

@@ -50,6 +50,7 @@ FactRule = Literal[
     "selected-label",
     "other-value",
     "absent-label",
+    "imposed-label",
     "absent-topology",
     "unlabelled-nodes",
     "cordoned",
@@ -132,6 +133,7 @@ FactRule = Literal[
     "moved-spread",
     "shared-volume",
     "nominated",
+    "overdue",
     "reserved",
     "gang",
     "unused",
@@ -154,6 +156,7 @@ class FactValues(TypedDict, total=False):
     claim: str
     constraint: str
     controller: str
+    cordoned: int
     count: int
     device_class: str
     difference: str
@@ -170,6 +173,7 @@ class FactValues(TypedDict, total=False):
     minDomains: int
     needed: int
     node: str
+    origin: str
     partly: int
     priority: int
     provisioner: str

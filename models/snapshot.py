@@ -12,6 +12,7 @@ from datetime import datetime
 from typing import Final, get_args, get_origin, get_type_hints
 
 from .eviction_limits import EvictionLimits
+from .imposed_rules import ImposedRule
 from .input_gaps import InputGap
 from .kubernetes.admission_policies import LimitRange, ResourceQuota, RuntimeClass
 from .kubernetes.config import KubeSchedulerConfiguration
@@ -118,6 +119,8 @@ class Snapshot:
         By kind and key, the template that a workload had before `what-if` edited it.
     real_names : mapping
         By key, the real name of a pod that has a temporary one, such as a replacement beside its predecessor.
+    imposed_rules : mapping
+        By a pod's key, the rules in its spec that come from another system, such as Kueue.
     documents : Documents or None
         Its source, if that is a set of files.
     """
@@ -146,6 +149,7 @@ class Snapshot:
     ignores_custom_tiers: bool = False
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
     real_names: Mapping[str, str] = field(default_factory=dict, compare=False, kw_only=True)
+    imposed_rules: Mapping[str, tuple[ImposedRule, ...]] = field(default_factory=dict, compare=False)
     documents: Documents | None = field(default=None, compare=False, repr=False)
 
     nodes: tuple[Node, ...] = ()

@@ -20,6 +20,7 @@ from ...models.kubernetes.resource_v1beta1 import is_v1beta1, lower_flat_request
 from ...models.kubernetes.scheduling import PodGroupSpec
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
+from ...models.lifecycle.node_states import known_kubelet_phrases
 from ..parsing.field_pruning import preserve_stored_marker
 from ..parsing.unknown_fields import Part, field_aliases, shape_of
 from .roles import DROP, NAME_ROLES, holds_text, role_of
@@ -84,6 +85,8 @@ def _rewrite_part(rewriter: StringRewriter, model: type[BaseModel], raw: Mapping
         )
         if new is not None:
             written[name] = new
+        elif name == "message" and (phrases := known_kubelet_phrases(value)):
+            written[name] = phrases
     if model is PluginConfig:  # the model of `args` depends on the plugin's name
         arguments = ARGUMENTS.get(str(raw.get("name")))
         raw_args = raw.get("args")

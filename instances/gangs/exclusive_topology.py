@@ -4,6 +4,7 @@ The operators' webhooks give affinities to the leader, and pin the other pods to
 Here every new pod gets the affinities, so that one round can place the whole group.
 """
 
+from ...models.imposed_rules import ImposedRule
 from ...models.kubernetes import jobset, lws
 from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
@@ -37,5 +38,12 @@ def _add_terms(translation: Translation, pod: Pod, level: str, label: str) -> No
     parts = (affinity.pod_affinity, affinity.pod_anti_affinity)
     has_terms = all(part and any(term.topology_key == level for term in part.required) for part in parts)
     follows_leader = level in pod.spec.node_selector and NEEDS_ADMISSION not in pod.metadata.annotations
+    origin = "its exclusive topology"
+    if follows_leader:
+        translation.impose(pod, ImposedRule("nodeSelector", level, origin))
+    else:
+        translation.impose(
+            pod, ImposedRule("podAffinity", level, origin), ImposedRule("podAntiAffinity", level, origin)
+        )
     if not (has_terms or follows_leader):
         translation.edit(pod, affinity=exclusive_affinity(pod, level, label))

@@ -12,6 +12,7 @@ from itertools import chain
 from typing import Any, Final
 
 from ...models.ecosystem.references import References
+from ...models.imposed_rules import ImposedRule
 from ...models.kubernetes import kai
 from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.base import parse_duration
@@ -85,8 +86,12 @@ def _restrict_to_pool(translation: Translation, group: kai.KaiPodGroup, pod: Pod
     pool = annotation_or_label(group, kai.NODE_POOL) or annotation_or_label(pod, kai.NODE_POOL)
     if pool:
         translation.edit(pod, node_selector={kai.NODE_POOL: pool} | pod.spec.node_selector)
+        translation.impose(pod, ImposedRule("nodeSelector", kai.NODE_POOL, f"KAI's node pool {pool}"))
     elif has_pools and kai.NODE_POOL not in pod.spec.node_selector:
         translation.edit(pod, affinity=with_required_terms(pod.spec.affinity or Affinity(), [[_NO_POOL]]))
+        translation.impose(
+            pod, ImposedRule("nodeAffinity", kai.NODE_POOL, "KAI's default node pool", _NO_POOL.operator)
+        )
 
 
 def _groups(translation: Translation) -> Iterator[tuple[kai.KaiPodGroup, list[Pod]]]:

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from functools import partial
 from itertools import islice
 
+from ...models.imposed_rules import ImposedRule
 from ...models.kubernetes import kueue
 from ...models.kubernetes.pod import Pod
 from .gang import Gang
@@ -104,10 +105,12 @@ class _Adapter:
             unassigned = iter(
                 sorted((pod for pod in pods_by_domain[()] if not pod.spec.node_name), key=_index_order)
             )
+            pins = [ImposedRule("nodeSelector", key, f"Workload {workload.key}") for key in assignment.levels]
             for domain in assignment.all_domains:
                 selector = dict(zip(assignment.levels, domain.values, strict=False))
                 for pod in islice(unassigned, max(domain.count - len(pods_by_domain[domain.values]), 0)):
                     self._translation.edit_at_admission(pod, node_selector=pod.spec.node_selector | selector)
+                    self._translation.impose(pod, *pins)
 
     def _constrain(
         self, gang: Gang, choices: list[FlavorChoice], pod_set: kueue.PodSet, request: kueue.TopologyRequest

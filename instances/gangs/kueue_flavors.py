@@ -12,6 +12,7 @@ explains `keep_pending`, `caveat` and `edit`.
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
+from ...models.imposed_rules import ImposedRule
 from ...models.kubernetes import kueue
 from ...models.kubernetes.affinity import Affinity
 from ...models.kubernetes.features import FeatureGates
@@ -255,9 +256,16 @@ class Flavors:
         selector = offered.common_labels()
         terms = [self._requirements(flavor, selector) for flavor in specs]
         tolerations = [item for flavor in specs for item in flavor.tolerations]
+        origin = f"ResourceFlavor {', '.join(flavor.name for flavor in offered.flavors)}"
+        imposed = [ImposedRule("nodeSelector", key, origin) for key in selector]
+        for flavor, term in zip(specs, terms, strict=True) if all(terms) else ():
+            for item in term:
+                source = f"Kueue's Topology {flavor.topology_name}" if item.operator == "Exists" else origin
+                imposed.append(ImposedRule("nodeAffinity", item.key, source, item.operator))
         for pod in map(self._translation.current, pods):
             if pod.spec.node_name:
                 continue
+            self._translation.impose(pod, *imposed)
             affinity = pod.spec.affinity
             if all(terms):  # otherwise some flavor allows every node that the selector allows
                 affinity = with_required_terms(affinity or Affinity(), terms)

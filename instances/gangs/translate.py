@@ -37,8 +37,9 @@ def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = Non
     """
     if not _is_translated(snapshot):
         return _run_adapters(snapshot, creating)
-    # Kubestow wrote this snapshot, with everything but its quotas. Translate it again only to get those.
-    return replace(snapshot, quotas=retranslated(snapshot, creating=()).quotas)
+    # Kubestow wrote this snapshot, without its quotas and the rules' origins. Translate it again for those.
+    again = retranslated(snapshot, creating=())
+    return replace(snapshot, quotas=again.quotas, imposed_rules=again.imposed_rules)
 
 
 def _run_adapters(snapshot: Snapshot, creating: Collection[KubeObject] | None) -> Snapshot:

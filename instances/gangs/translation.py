@@ -40,6 +40,7 @@ from .gang import Gang
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
+    from ...models.imposed_rules import ImposedRule
     from ...models.quota_tree import Quota
     from ...models.snapshot import Snapshot
 
@@ -128,6 +129,7 @@ class Translation:
         # Pods therefore share these objects, whose ids are in `_shared_ids`.
         self._queueings: dict[Hashable, Queueing] = {}
         self._shared_ids = {id(UNQUEUED)}
+        self._imposed: dict[str, tuple[ImposedRule, ...]] = {}
         self._edited: dict[str, Pod] = {}
         self._groups: list[PodGroup | CompositePodGroup] = []
         self._group_keys = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
@@ -257,6 +259,11 @@ class Translation:
     def edit(self, pod: Pod, **spec: object) -> None:
         """Replace fields of a pod's spec."""
         self._edited[pod.key] = with_spec(self.current(pod), **spec)
+
+    def impose(self, pod: Pod, *rules: ImposedRule) -> None:
+        """Record the origin of rules that an adapter writes into a pod's spec."""
+        if rules:
+            self._imposed[pod.key] = self._imposed.get(pod.key, ()) + rules
 
     def edit_at_admission(self, pod: Pod, **spec: object) -> None:
         """Edit a pod's spec as its gang system would at admission, and mark the pod as needing that."""
@@ -417,6 +424,7 @@ class Translation:
                 *snapshot.composite_pod_groups,
                 *(g for g in self._groups if isinstance(g, CompositePodGroup)),
             ),
+            imposed_rules={**snapshot.imposed_rules, **self._imposed},
             quotas=(*snapshot.quotas, *self.quotas),
             notes=tuple(dict.fromkeys((*snapshot.notes, *notes))),
         )

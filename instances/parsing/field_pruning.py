@@ -27,6 +27,7 @@ from ...models.kubernetes.scheduling import WorkloadTemplateReference
 from ...models.kubernetes.storage import PersistentVolumeSpec
 from ...models.kubernetes.upstream_fields import UNREAD_FIELDS
 from ...models.kubernetes.volumes import VOLUME_SOURCES, Volume
+from ...models.lifecycle.node_states import known_kubelet_phrases
 from .recognition import is_stored
 from .unknown_fields import shape_of
 
@@ -93,7 +94,8 @@ def _prune(
         elif field in unread and field not in _READ_INDIRECTLY:
             result |= _remains_of_unread(model, field, value, drop)
         elif drop and drop(model, field):
-            continue
+            if field == "message" and (phrases := known_kubelet_phrases(value)):
+                result[field] = phrases
         elif field == "volumeMounts":
             if mounts := mounts_with_options(value):
                 result[field] = _prune(VolumeMount, mounts, drop)

@@ -42,6 +42,7 @@ from .pod_specs import Replica, ReplicaReader, build_pods
 from .pod_warnings import EVENT_VERSIONS, PodWarnings
 from .recognition import (
     SEQUENCES,
+    is_collector_pod,
     is_manifest,
     is_stored,
     resembles_manifest,
@@ -146,7 +147,7 @@ class Objects:
                 read_documents(file, content, self._listener, in_slices=True), 1
             ):
                 is_empty_list = untyped_items(document) == []  # `[]`, or `items: []` without a kind
-                if document is None or (member and is_empty_list):
+                if document is None or (member and (is_empty_list or is_collector_pod(file, document))):
                     continue
                 # `unwrap_export` turns a simulator's export into a List, and leaves other documents alone.
                 if member and not is_manifest(unwrap_export(file, document)):

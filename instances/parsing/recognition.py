@@ -109,6 +109,21 @@ def resembles_manifest(file: str, content: bytes) -> bool:
     return bool(_MANIFEST_FILE.search(file) or _MANIFEST_KEY.search(content))
 
 
+def is_collector_pod(file: str, document: Any) -> bool:
+    """Whether a file of a support bundle is the pod that one of its collectors ran, saved and deleted.
+
+    A pod that still exists is also listed under `cluster-resources`.
+    """
+    labels = value_at(document, "metadata.labels") if isinstance(document, dict) else None
+    return (
+        isinstance(labels, dict)
+        and "troubleshoot-role" in labels
+        and "cluster-resources/" not in file
+        and is_stored(document)
+        and with_inferred_kind(document).get("kind") == "Pod"
+    )
+
+
 def _is_object(raw: Any) -> bool:
     if not isinstance(raw, dict):
         return False

@@ -30,7 +30,7 @@ from ..kubernetes.storage import CSINode, CSIStorageCapacity, VolumeAttachment
 from ..kubernetes.volcano import HyperNode, VolcanoJob
 from ..kubernetes.workload_kinds import BUILT_IN_KINDS, WORKLOAD_KINDS, KindTable
 from ..lifecycle.jobs import has_ended
-from ..lifecycle.owners import PodOwner, stable_uid
+from ..lifecycle.owners import PodOwner, is_made_up
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .node_tables import HAMI, KARPENTER
 from .operator_tables import TRAINER
@@ -180,8 +180,7 @@ class UnmodelledRules:
 
     def _is_new(self, pod: Pod) -> bool:
         """Whether a pod was created here or never submitted, so that no API server has admitted it."""
-        uid = pod.metadata.uid
-        return not pod.spec.node_name and (not uid or uid == stable_uid("Pod", pod.namespace, pod.name))
+        return not pod.spec.node_name and (not pod.metadata.uid or is_made_up(pod))
 
     @cached_property
     def _has_admission_rules(self) -> bool:

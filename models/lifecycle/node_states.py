@@ -179,6 +179,11 @@ ISSUE_BY_KUBELET_MESSAGE: Final = {
 """The parts of a Ready condition's message that say why the node is not ready."""
 
 
+def known_kubelet_phrases(message: object) -> str:
+    """Reduce a condition's message to its parts in `ISSUE_BY_KUBELET_MESSAGE`, which disclose nothing."""
+    return "; ".join(part for part in ISSUE_BY_KUBELET_MESSAGE if part in str(message))
+
+
 def issue_of_taint(key: str, value: str = "") -> NodeIssue | None:
     """Return the issue that a taint reports; None if the taint reserves the node for some pods."""
     prefix, _, name = key.partition("/")

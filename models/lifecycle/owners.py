@@ -64,6 +64,11 @@ def owned_by(owner: KubeObject, name: str, labels: Mapping[str, str], kind: str 
     )
 
 
+def is_made_up(pod: Pod) -> bool:
+    """Whether kubestow has created a pod, as for a queued job, so that the cluster has no record of it."""
+    return pod.metadata.uid == stable_uid("Pod", pod.namespace, pod.name)
+
+
 def renamed_pod(pod: Pod, name: str) -> Pod:
     """Return a pod with another name and uid."""
     return with_metadata(pod, name=name, uid=stable_uid("Pod", pod.namespace, name))

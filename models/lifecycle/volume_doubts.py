@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from ..kubernetes.csi_migration import PLUGINS
 from ..kubernetes.storage import class_of_claim, default_storage_class
 from .new_volumes import NewVolumes
+from .overdue_claims import OverdueClaims
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -39,6 +40,11 @@ class VolumeDoubts:
         yield from self._new_volumes.doubts(pod)
         if pod.spec.node_name or not self._snapshot.persistent_volume_claims:
             return
+        for overdue in self._overdue.blocking(pod):
+            yield (
+                f"the provisioner {overdue.provisioner} has not created the volume of claim "
+                f"{overdue.claims[0]}; pods that need a new volume from it wait until it answers"
+            )
         for key in _claim_keys(pod):
             if not (driver := self._drivers.get(key)):
                 continue
@@ -49,6 +55,10 @@ class VolumeDoubts:
                     f"pods share the ReadWriteOnce claim {key}, and start only on the node that attaches it "
                     "(Multi-Attach); keep them on one node, give each its own claim, or use ReadWriteMany"
                 )
+
+    @cached_property
+    def _overdue(self) -> OverdueClaims:
+        return OverdueClaims(self._snapshot)
 
     @cached_property
     def _drivers(self) -> dict[str, str]:

@@ -333,6 +333,7 @@ class CoreRule(PlanModel):
     """
 
     key: str | None = None  # identifies the rule for `check`, whatever its `text`
+    origin: str | None = None  # the object of another system that imposes the rule
     kind: str
     object: str
     field: str

@@ -13,9 +13,9 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.conditions import open_gaps
-from ...models.kubernetes.annotations import SELECTED_NODE
 from ...models.kubernetes.requests import pod_requests
-from ...models.lifecycle.owners import owner_key
+from ...models.lifecycle.overdue_claims import PATIENCE, OverdueClaims
+from ...models.lifecycle.owners import is_made_up, owner_key
 from ...models.lifecycle.startup import claim_keys
 from ...models.pending import Observation
 
@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
 
-_PATIENCE: Final = 60
-"""The seconds after which a scheduler or a provisioner should have answered."""
 _POST_FILTER: Final = re.compile(r",? (no new claims to deallocate|preemption:).*")
 _NODE_COUNT: Final = re.compile(r"0/(\d{1,9}) nodes are (?:un)?available|no nodes available")
 _INSUFFICIENT: Final = re.compile(r"Insufficient ([\w./-]*\w)")
@@ -86,12 +84,18 @@ def contradictions(snapshot: Snapshot, plan: Plan) -> tuple[Observation, ...]:
     return observations(snapshot, dict.fromkeys(plan.placed()) | messages)
 
 
+def scheduler_faults(snapshot: Snapshot, plan: Plan) -> tuple[Observation, ...]:
+    """Return the records that contradict a plan in any order: its pods fail with an error, or are untried."""
+    recorded = observations(snapshot, dict.fromkeys(plan.placed()))
+    return tuple(each for each in recorded if each.kind in ("error", "untried"))
+
+
 def observations(snapshot: Snapshot, predicted: Mapping[str, str | None]) -> tuple[Observation, ...]:
     """Return the records that differ from a prediction or add to it, merged; most pods first.
 
     `predicted` has kube-scheduler's message for each pending pod, or None if the pod gets a node.
     """
-    pods = [pod for pod in snapshot.pods if pod.key in predicted and pod.key not in snapshot.expanded]
+    pods = [pod for pod in snapshot.pods if pod.key in predicted and not is_made_up(pod)]
     if not (pods := [pod for pod in pods if pod.metadata.uid or pod.status.conditions]):
         return ()
     reader = _Reader(snapshot)
@@ -137,8 +141,7 @@ class _Reader:
         self._has_system_pods = any(
             pod.namespace.startswith(("kube-", "openshift-")) for pod in snapshot.pods
         )
-        self._claims = {claim.key: claim for claim in snapshot.persistent_volume_claims}
-        self._provisioners = {item.name: item.provisioner for item in snapshot.storage_classes}
+        self._overdue = OverdueClaims(snapshot)
         created = (node.metadata.creation_timestamp for node in snapshot.nodes)
         self._newest_node = max(filter(None, created), default=None)
         # Binding a pod gives it this condition, and each kubelet reports some. Statuses without them were
@@ -211,7 +214,7 @@ class _Reader:
         )
         is_stored = pod.metadata.uid and pod.status.phase == "Pending"
         has_record = pod.condition("PodScheduled") or pod.status.nominated_node_name
-        if is_stored and not (is_held or has_record) and (seconds or 0) >= _PATIENCE:
+        if is_stored and not (is_held or has_record) and (seconds or 0) >= PATIENCE:
             sick = tuple(self._sick_schedulers)
             yield Observation(
                 kind="untried", pods=(pod.key,), objects=sick, source=pod.spec.scheduler_name, seconds=seconds
@@ -219,29 +222,15 @@ class _Reader:
 
     def _provisioning(self, pod: Pod, verdict: Verdict | None) -> Observation | None:
         """Return the claims for which the scheduler chose a node, if their volumes are overdue."""
-        claims = [
-            claim
-            for key in claim_keys(pod)
-            if (claim := self._claims.get(key))
-            and not claim.spec.volume_name
-            and (
-                SELECTED_NODE in claim.metadata.annotations
-                or (verdict and "VolumeBinding" in verdict.message)
-            )
-        ]
-        if not claims:
-            return None
-        created = filter(None, (claims[0].metadata.creation_timestamp, pod.metadata.creation_timestamp))
-        seconds = _age(self._snapshot, max(created, default=None))
-        if (seconds or 0) < _PATIENCE and not (verdict and verdict.is_error):
+        if (overdue := self._overdue.of(pod)) is None:
             return None
         return Observation(
             kind="provisioning",
             pods=(pod.key,),
-            objects=tuple(claim.key for claim in claims),
-            source=self._provisioners.get(claims[0].spec.storage_class_name or "", ""),
+            objects=overdue.claims,
+            source=overdue.provisioner,
             message=verdict.message if verdict else "",
-            seconds=seconds,
+            seconds=overdue.seconds,
         )
 
 

@@ -45,6 +45,16 @@ def missing_labels(cluster: Cluster, i: int) -> Iterator[Fact]:
     required: dict[str, tuple[str, ...]] = {key: (value,) for key, value in spec.node_selector.items()}
     if len(terms := required_terms(cluster, i)) == 1:
         required |= {item.key: item.values for item in terms[0].match_expressions if item.operator == "In"}
+    origins = {
+        rule.key: rule.origin
+        for rule in cluster.snapshot.imposed_rules.get(cluster.pods[i].key, ())
+        if rule.key in required or rule.operator == "Exists"
+    }
+    for key, origin in origins.items():
+        values = required.pop(key, ())
+        present = {node.metadata.labels[key] for node in cluster.nodes if key in node.metadata.labels}
+        if not present or (values and present.isdisjoint(values)):
+            yield fact("imposed-label", label="=".join((key, *values[:1])), origin=origin)
     labels = []
     for key, values in sorted(required.items()):
         present = {node.metadata.labels[key] for node in cluster.nodes if key in node.metadata.labels}

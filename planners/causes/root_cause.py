@@ -18,6 +18,7 @@ from ...framework.index.caches import Dependency, cached
 from ...framework.index.shortfalls import format_taint
 from ...framework.rules.composites import gang_of
 from ...framework.rules.groups import TOO_FEW, group_of
+from ...framework.rules.preemptor_priority import is_leaving
 from ...framework.runs.quota_causes import quota_causes
 from ...framework.volumes.claims import IMMEDIATE
 from ...framework.volumes.pod_volumes import uses_of
@@ -84,9 +85,7 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     if held := _held(cluster, i):
         return RootCause("held", held)
     if (n := state.nominated.get(i)) is not None:
-        leaving = (cluster.pods[j].key for j in state.pods_on(n) if state.terminating[j])
-        node, priority = cluster.node_names[n], cluster.pods[i].priority
-        return RootCause("terminating", fact("nominated", *leaving, node=node, priority=priority))
+        return RootCause("terminating", _nominated(state, i, n))
     if not cluster.n_nodes:
         return RootCause("nodes", without_nodes(cluster, i))
     framework = framework_for(cluster, i)
@@ -116,6 +115,17 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     if gang_of(cluster, i) is not None or group_of(cluster, i) is not None:
         return RootCause("gang", fact("gang"))
     return RootCause("order", fact("unused"))
+
+
+def _nominated(state: State, i: int, n: int) -> Fact:
+    """Return the pods for which pod i waits on node n, and those of them that will not end by themselves."""
+    cluster = state.cluster
+    node, now = cluster.nodes[n], cluster.snapshot.now
+    awaited = [cluster.pods[j].pod for j in state.pods_on(n) if state.terminating[j]]
+    stuck = [pod.key for pod in awaited if pod.is_terminating and not is_leaving(pod, node, now)]
+    also = [fact("overdue", *stuck, node=node.name)] if stuck else []
+    keys = (pod.key for pod in awaited)
+    return fact("nominated", *keys, also=also, node=node.name, priority=cluster.pods[i].priority)
 
 
 def _held(cluster: Cluster, i: int) -> Fact | None:

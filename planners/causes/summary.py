@@ -3,14 +3,19 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
+from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ...framework.rules.queue_preemption import queue_class_of
+from ...framework.rules.rights import is_held
 from ...models.conditions import gap_conditions, relevant_conditions
 from ...models.lifecycle.startup import Startup, has_not_started
 from ...models.pending import PendingCause, PendingSummary, StartingPods
 from ...models.tiers import kind_of
 from ...solver.api import solve_greedy_round, solve_round
+from ...solver.deadline import Deadline, OutOfTime
+from ...solver.options import SolveOptions
 from ...solver.plans.document import nominate_waiting, unscheduled_pods
 from ...solver.timetable import SEARCH_STAGE, Timetable
 from ..harm.extra_rights import with_extra_rights
@@ -20,16 +25,18 @@ from .evidence import contradictions, creation_failures
 from .facts import RootCause, fact
 from .grouping import grouped, root_causes
 from .ineffective_selectors import ineffective_selectors
+from .root_cause import root_cause
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from ...framework.index.cluster import Cluster
+    from ...framework.state.state import State
     from ...models.plan import Plan
     from ...models.plan_model import VerdictCondition
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
-    from ...solver.deadline import Deadline
-    from ...solver.options import ProgressCallback, SolveOptions
+    from ...solver.options import ProgressCallback
     from ...solver.plans.outcome import SolvedRound
 
     WithFixes = Callable[
@@ -42,6 +49,8 @@ _ORDER_INDEPENDENT: Final = ("held", "rejected", "size")
 _ORDER_CAUSE: Final = RootCause("order", fact("order"))
 _ORDER_SHARE: Final = 0.5
 """The share of the time after greedy for the search for a better order. Fixes get the rest."""
+_POD_SECONDS: Final = 5.0
+"""The time for that search if one pod is explained."""
 _MIN_ROUNDS: Final = 4
 """That search repeats greedy and replays its own plan, so it needs the time of this many greedy rounds."""
 
@@ -74,6 +83,34 @@ def pending_causes(
 def with_causes(solved: SolvedRound) -> Plan:
     """Return a round's plan with the causes of its unscheduled pods."""
     return solved.plan.model_copy(update={"pending_causes": pending_causes(solved)})
+
+
+def cause_of_pod(cluster: Cluster, state: State, i: int) -> RootCause:
+    """Return the cause of pod i at its turn: an extra right if a short search places it by one."""
+    cause = root_cause(cluster, state, i)
+    if cause.kind in (*_ORDER_INDEPENDENT, "nodes") or not _may_use_extra_right(cluster, i, cause):
+        return cause
+    deadline, snapshot = Deadline.after(_POD_SECONDS), cluster.snapshot
+    with suppress(OutOfTime):
+        greedy = solve_greedy_round(snapshot, watch=deadline.enforcing(), like=cluster)
+        if (seconds := deadline.remaining) > _MIN_ROUNDS * greedy.plan.stats.wall_seconds:
+            best = solve_round(snapshot, SolveOptions(time_limit=seconds, workers=1), like=cluster)
+            if best.plan.stats.interrupted:
+                raise KeyboardInterrupt
+            gain = _gain_causes(greedy, with_extra_rights(best)).get(i, _ORDER_CAUSE)
+            return cause if gain is _ORDER_CAUSE else gain
+    return cause
+
+
+def _may_use_extra_right(cluster: Cluster, i: int, cause: RootCause) -> bool:
+    """Whether a search is worthwhile. kube-scheduler itself preempts for a plain pod that lacks capacity."""
+    info = cluster.pods[i]
+    is_plain = not (info.has_rare_fields or cause.kind == "constraint" or cause.fact.rule == "devices")
+    return not is_held(cluster) and any(
+        other.terminating
+        or (not is_plain and (other.priority < info.priority or queue_class_of(cluster, other.index)))
+        for other in (cluster.pods[v] for v in cluster.bound)
+    )
 
 
 def _gain_causes(solved: SolvedRound, better: Plan) -> dict[int, RootCause]:

@@ -65,7 +65,8 @@ def root_cause_lines(document: Mapping[str, Any], pod: str, view: View) -> list[
     if cause.get("remedy"):
         lines.append(Text(f"  remedy: {cause['remedy']}"))
     if cause["kind"] not in ("held", "rejected") or cause.get("rule") in _HOLDS_WITH_STEPS:
-        command = f"kubestow suggest {view.source} {shlex.quote(pod)}"
+        template = _WHY if cause.get("rule") == "extra-right" else _SUGGEST
+        command = "kubestow " + template.format(source=view.source, pod=shlex.quote(pod))
         lines.append(Text(f"  next: {command}", no_wrap=True, overflow="ignore"))
     return lines
 

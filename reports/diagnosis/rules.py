@@ -98,6 +98,10 @@ _NODES: Final[_Words] = {
     "selected-label": ("node {node} seems to be meant, but {also}", "select it by a label that it has"),
     "other-value": ("", "check the value of {key}: the nodes have {objects}"),
     "absent-label": ("", "label the intended node: kubectl label node NODE {labels}"),
+    "imposed-label": (
+        "{origin} requires the label {label}, which no node has",
+        "label the nodes, or correct {origin}",
+    ),
     "absent-topology": (
         "no node has the label {key}, which the {constraint} requires",
         "label the nodes with {key}, or correct the topologyKey",
@@ -283,7 +287,11 @@ _OTHER_PODS: Final[_Words] = {
     "shared-volume": (f"a shared ReadWriteOnce volume {_EXCLUDES}", ""),
     "nominated": (
         "nominated to {node}, and waiting for terminating pods there: {objects}",
-        "wait; if these pods outlast their grace period, check their finalizers and their node",
+        "",
+    ),
+    "overdue": (
+        "{objects} {are} stuck in Terminating, past the grace period or on a node that is down",
+        "inspect the finalizers and the kubelet of {node}; a force-deleted pod may keep running",
     ),
     "reserved": ("the nodes that fit are reserved for nominated pods: {objects}", ""),
     "gang": ("each member fits alone, but the pod group does not fit as a whole", ""),

@@ -22,13 +22,17 @@ from ....models.kubernetes.annotations import NEEDS_ADMISSION
 from ....models.kubernetes.controllers import Deployment, Job
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ....models.lifecycle.node_states import faults_of
+from ....models.lifecycle.owners import is_made_up
 from .change_sets import difference
 from .templates import (
+    CONTAINERS,
     Owner,
     after_resuming,
+    changed_requests,
     custom_owner_of,
     owner_of,
-    patch_for_template,
+    submitted_patch,
+    template_patch,
     without_derived_terms,
 )
 
@@ -42,7 +46,6 @@ if TYPE_CHECKING:
     from ....models.kubernetes.scheduling import CompositePodGroup, PodGroup
     from ....models.snapshot import Snapshot
 
-_CONTAINERS: Final = ("containers", "initContainers")
 _MAX_INLINE: Final = 160  # a longer patch goes into a file
 _LINE_WIDTH: Final = 100
 _NO_PROMPT: Final = "--interactive=false"  # a kuberc can ask for one, which would skip the deletion
@@ -124,7 +127,7 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
     elif kind == "PodDisruptionBudget":
         budget = next(item for item in snapshot.pod_disruption_budgets if item.key == key)
         allowed = merge["status"]["disruptionsAllowed"]
-        yield from _patch(f"poddisruptionbudget {_name_arguments(target)}", _budget_spec(budget, allowed))
+        yield from _patch(f"poddisruptionbudget {_name_arguments(target)}", budget_patch(budget, allowed))
     elif kind in ("ClusterQueue", "Cohort", "Queue"):
         queue = next(item for item in snapshot.custom_resources if (item.kind, item.key) == (kind, key))
         group, _, version = queue.api_version.partition("/")
@@ -221,7 +224,7 @@ def _without_empty(item: Any) -> Any:
     return result
 
 
-def _budget_spec(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
+def budget_patch(budget: PodDisruptionBudget, allowed: int) -> dict[str, Any]:
     """Return the spec with which a budget allows this many disruptions, given its status."""
     status = budget.status
     healthy = max(status.current_healthy - allowed, 0)
@@ -244,9 +247,7 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
     if resumed and spec_patch == difference(stored_spec, resumed.spec.to_manifest()):
         spec_patch = {}  # the paused template has the change already
     # Containers are changed by `kubectl set resources`, and all other fields by `patch`.
-    patch = without_derived_terms(
-        {name: value for name, value in spec_patch.items() if name not in _CONTAINERS}
-    )
+    patch = submitted_patch(snapshot, pod, spec_patch)
     if "priority" in patch:
         if not patch.get("priorityClassName"):
             patch["priorityClassName"] = f"priority-{patch['priority']}"
@@ -255,7 +256,7 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         patch |= {"priority": None, "preemptionPolicy": None}
     requests = [
         f"-c {_name(container)} --requests=" + quote(",".join(map("=".join, amounts.items())))
-        for container, amounts in _changed_requests(pod, spec_patch)
+        for container, amounts in changed_requests(pod, spec_patch)
     ]
     controller = pod.metadata.controller  # a reference, whose object need not be in the input
     custom = custom_owner_of(snapshot, pod)
@@ -271,12 +272,11 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
         yield from _toleration_lines(pod, stored_spec["tolerations"], patch["tolerations"])
     elif owner:
         # The template lacks what admission added to the pod, so its lists get only the items that change.
-        template_spec = owner.spec.to_manifest()
-        template_patch = patch_for_template(patch, without_derived_terms(stored_spec), template_spec)
+        of_template = template_patch(snapshot, pod, patch, owner)
         if custom:
-            yield from _custom_lines(custom, pod, template_patch, dict(_changed_requests(pod, spec_patch)))
+            yield from _custom_lines(custom, pod, of_template, dict(changed_requests(pod, spec_patch)))
         else:
-            yield from _workload_lines(owner.workload, pod, template_patch, requests)
+            yield from _workload_lines(owner.workload, pod, of_template, requests)
     elif controller:
         workload = _escape(f"{controller.kind}/{controller.name}")
         comment = " ".join([f"# change the pod template of {workload}:", *requests])
@@ -354,7 +354,7 @@ def _custom_lines(
         for key in reversed(path):
             patch = {key: patch}
         yield from _patch(target, patch)
-    for field in _CONTAINERS:
+    for field in CONTAINERS:
         for k, container in enumerate(owner.spec.to_manifest().get(field, ())):
             if amounts := requests.get(container["name"]):
                 start, resources = "/".join(("", *path, field, str(k))), container.get("resources", {})
@@ -366,7 +366,8 @@ def _custom_lines(
                     else {"op": "add", "path": f"{start}/resources", "value": value},
                 ]
                 yield from _patch(target, operations, "json")
-    yield f"# delete pod {_name(pod.name)} if {_name(item.kind)}/{item.name} does not replace it"
+    if not is_made_up(pod):
+        yield f"# delete pod {_name(pod.name)} if {_name(item.kind)}/{item.name} does not replace it"
 
 
 def _replacement(
@@ -392,15 +393,3 @@ def _replacement(
         )
         yield f"{command} -o json > {files[k]}"
     yield f"kubectl create --dry-run=server -f {files[-1]} && kubectl replace --force -f {files[-2]}"
-
-
-def _changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yield each container whose requests the patch `spec` changes, such as `("app", {"cpu": "500m"})`."""
-    before = {item.name: item for item in (*pod.spec.containers, *pod.spec.init_containers)}
-    for field in _CONTAINERS:
-        for item in spec.get(field, ()):
-            requests = item.get("resources", {}).get("requests", {})
-            old = before[item["name"]].model_dump(mode="json", by_alias=True)["resources"]["requests"]
-            new = {name: amount for name, amount in requests.items() if old.get(name) != amount}
-            if new:
-                yield item["name"], {name: str(amount) for name, amount in sorted(new.items())}

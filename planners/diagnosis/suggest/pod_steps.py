@@ -10,8 +10,10 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.rules.spread import hard_constraints
 from ....models.inputs import step_costs
+from ....models.kubernetes.affinity import Affinity
 from ....models.kubernetes.node import HOSTNAME
 from ....models.kubernetes.queueing import UNQUEUED
+from ....models.lifecycle.adoption import is_adopted
 from ....models.lifecycle.daemons import is_daemon
 from ....models.lifecycle.node_states import (
     ARCH,
@@ -24,10 +26,12 @@ from ....models.lifecycle.node_states import (
     platform_value,
     role_of_mark,
 )
+from ....models.lifecycle.owners import owner_key
 from ....models.lifecycle.platforms import selected_values
 from ....models.node_matching import first_untolerated
 from ..edits import SPREAD, at, on_specs, set_to
 from ..why.reasons import reasons_of
+from ..why.reasons.origins import origin_of
 from ..why.spread_counts import spread_counts
 from .step import Step
 from .workload_steps import flavor_steps
@@ -127,6 +131,8 @@ def _lifting_steps(inputs: StepInputs, reason: Reason) -> Iterator[Step]:
 def _may_be_removed(inputs: StepInputs, reason: Reason) -> bool:
     """Whether the subject's owner could remove a rule by editing the pod template."""
     representatives = inputs.subject.representatives
+    if origin_of(inputs.subject, reason) or _comes_from_admission(inputs, reason):
+        return False
     if reason.kind == "nodeAffinity" and any(is_daemon(info.pod) for info in representatives):
         return False  # the controller pins the pod to its node; the term is not in the template
     if reason.kind in ("nodeSelector", "nodeAffinity"):
@@ -135,6 +141,30 @@ def _may_be_removed(inputs: StepInputs, reason: Reason) -> bool:
     if reason.kind == "topologySpread":
         return "constraint" in reason.facts  # otherwise it is the scheduler's default, not the pod's
     return reason.kind != "taint" or all(_runs_despite(inputs, info.pod, reason) for info in representatives)
+
+
+def _comes_from_admission(inputs: StepInputs, reason: Reason) -> bool:
+    """Whether the templates lack a rule of their pods, so that a RuntimeClass or a webhook has added it.
+
+    Only ReplicaSets and Jobs are sure to have the template from which their pods were created.
+    """
+
+    def template_lacks_rule(pod: Pod) -> bool:
+        if owner_key(pod)[0] not in ("ReplicaSet", "Job") or inputs.owners.lacks_replica_set(pod):
+            return False
+        if (template := inputs.owners.template(pod)) is None or is_adopted(pod):
+            return False
+        spec, affinity = template.spec, template.spec.affinity or Affinity()
+        parts = {
+            "nodeSelector": reason.facts.get("key") in spec.node_selector,
+            "nodeAffinity": spec.required_node_affinity,
+            "podAffinity": affinity.pod_affinity,
+            "podAntiAffinity": affinity.pod_anti_affinity,
+            "topologySpread": spec.topology_spread_constraints,
+        }
+        return not parts.get(reason.kind, True)
+
+    return all(template_lacks_rule(info.pod) for info in inputs.subject.representatives)
 
 
 def _selects_its_data(inputs: StepInputs, reason: Reason) -> bool:

@@ -7,8 +7,10 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass
+from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ....models.lifecycle.owners import Owners
 from ..why.reasons.base import listed
 
 if TYPE_CHECKING:
@@ -145,6 +147,11 @@ class StepInputs:
     node_groups: tuple[str, ...] = ()
     movable: frozenset[str] = frozenset()
     protected: frozenset[str] = frozenset()
+
+    @cached_property
+    def owners(self) -> Owners:
+        """The workloads of the snapshot's pods."""
+        return Owners(self.snapshot)
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

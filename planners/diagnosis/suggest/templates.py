@@ -6,19 +6,25 @@ The two differ, because admission adds containers, tolerations and selector term
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ....models.kubernetes.controllers import Deployment
+from ....models.kubernetes.field_paths import value_at
 from ....models.lifecycle.owners import Owners, is_built_in
 from ....models.lifecycle.pod_factory import PodFactory
 from ....models.lifecycle.revisions import up_to_date_pods
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
+    from ....models.imposed_rules import ImposedRule
     from ....models.kubernetes.meta import KubeObject
     from ....models.kubernetes.pod import Pod, PodSpec
     from ....models.snapshot import Snapshot
+
+
+CONTAINERS: Final = ("containers", "initContainers")
+_REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 
 
 class Owner(NamedTuple):
@@ -89,6 +95,33 @@ def without_derived_terms(value: Any) -> Any:
     return {key: without_derived_terms(item) for key, item in value.items()}
 
 
+def without_imposed_terms(spec: Mapping[str, Any], imposed: Iterable[ImposedRule]) -> dict[str, Any]:
+    """Remove the requirements that another system imposes from the node affinity of a spec or its patch."""
+    foreign = {(rule.key, rule.operator) for rule in imposed if rule.kind == "nodeAffinity"}
+    terms = value_at(spec, f"affinity.nodeAffinity.{_REQUIRED}.nodeSelectorTerms")
+    if not (foreign and terms):
+        return dict(spec)
+    own = []
+    for term in terms:
+        items = [item for item in term["matchExpressions"] if (item["key"], item["operator"]) not in foreign]
+        if any((term := term | {"matchExpressions": items}).values()) and term not in own:
+            own.append(term)
+    nodes = spec["affinity"]["nodeAffinity"] | {_REQUIRED: {"nodeSelectorTerms": own} if own else None}
+    return {**spec, "affinity": spec["affinity"] | {"nodeAffinity": nodes}}
+
+
+def submitted_patch(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a patch of a pod's spec without its containers, and without the terms that others add."""
+    patch = {name: value for name, value in spec_patch.items() if name not in CONTAINERS}
+    return without_imposed_terms(without_derived_terms(patch), snapshot.imposed_rules.get(pod.key, ()))
+
+
+def template_patch(snapshot: Snapshot, pod: Pod, patch: Mapping[str, Any], owner: Owner) -> dict[str, Any]:
+    """Convert a `submitted_patch` of a pod into a patch of its owner's template."""
+    submitted = submitted_patch(snapshot, pod, pod.spec.to_manifest())
+    return patch_for_template(patch, submitted, owner.spec.to_manifest())
+
+
 def patch_for_template(
     patch: Mapping[str, Any], pod: Mapping[str, Any], template: Mapping[str, Any]
 ) -> dict[str, Any]:
@@ -101,7 +134,7 @@ def patch_for_template(
     result = {}
     for key, value in patch.items():
         if isinstance(value, dict):
-            value = patch_for_template(value, pod.get(key, {}), template.get(key, {}))
+            value = patch_for_template(value, pod.get(key) or {}, template.get(key, {}))
         elif isinstance(value, list):
             before = pod.get(key, [])
             retained = [item for item in template.get(key, ()) if item in value or item not in before]
@@ -109,3 +142,15 @@ def patch_for_template(
         if key in template or value not in (None, {}):  # otherwise there is nothing to remove
             result[key] = value
     return result
+
+
+def changed_requests(pod: Pod, spec: Mapping[str, Any]) -> Iterator[tuple[str, dict[str, str]]]:
+    """Yield each container whose requests the patch `spec` changes, such as `("app", {"cpu": "500m"})`."""
+    before = {item.name: item for item in (*pod.spec.containers, *pod.spec.init_containers)}
+    for field in CONTAINERS:
+        for item in spec.get(field, ()):
+            requests = item.get("resources", {}).get("requests", {})
+            old = before[item["name"]].model_dump(mode="json", by_alias=True)["resources"]["requests"]
+            new = {name: amount for name, amount in requests.items() if old.get(name) != amount}
+            if new:
+                yield item["name"], {name: str(amount) for name, amount in sorted(new.items())}

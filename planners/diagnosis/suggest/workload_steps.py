@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
     """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
-    owners = Owners(inputs.snapshot)
+    owners = inputs.owners
     item = owners.top(inputs.subject.infos[0].pod)
     if not isinstance(item, Deployment | DaemonSet) or not (
         is_built_in(item) and has_automatic_updates(item)
@@ -60,7 +60,7 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
 def resume_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that resumes each paused Deployment of which the subject has outdated pods."""
     resumed = after_resuming(inputs.snapshot, *(info.pod for info in inputs.subject.infos))
-    for (kind, key), pods in Owners(inputs.snapshot).dependents(resumed.values()).items():
+    for (kind, key), pods in inputs.owners.dependents(resumed.values()).items():
         if kind == "Deployment":
             yield Step(
                 kind=step_costs.ROLLOUT,
@@ -80,7 +80,7 @@ def flavor_steps(inputs: StepInputs) -> Iterator[Step]:
     labels = {key for flavor in flavors for key in flavor.node_labels}
     if not pods:
         return
-    owners = Owners(inputs.snapshot)
+    owners = inputs.owners
     for taint in dict.fromkeys(
         t for flavor in flavors for pod in pods for t in untolerated_taints(flavor, pod)
     ):

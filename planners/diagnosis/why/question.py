@@ -27,6 +27,7 @@ from .placeable import Verdict, options_for_step, placeable
 from .pod_dependencies import with_group_members
 from .price import cost_of_placing
 from .reasons import reasons_of
+from .reasons.origins import origin_of
 from .spread_counts import spread_counts_field
 from .subjects import cause_of, find_subject
 
@@ -149,6 +150,9 @@ def _core(subject: Subject, core: Core) -> dict[str, Any]:
         {**reason.document(), **spread_counts_field(subject, reason), "without": witness_fields(witness)}
         for reason, witness in zip(core.reasons, core.witnesses, strict=True)
     ]
+    for reason, row in zip(core.reasons, rows, strict=True):
+        if reason.translated_rule is None and (origin := origin_of(subject, reason)):
+            row["origin"] = origin
     return {"core": rows, "proof": proof or {"kind": "search"}}
 
 
