@@ -220,6 +220,10 @@ def drain(
         timetable=timetable,
         **progress_arguments(progress),
     )
+    if answer.verdict != "possible" and not answer.stats.interrupted:
+        from ..planners.diagnosis.drain_fixes.search import with_drain_fixes
+
+        answer = with_drain_fixes(answer, snapshot, request, options, timetable, observer(progress).watch)
     return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 

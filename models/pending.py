@@ -161,10 +161,19 @@ class CauseDetails(SparseModel):
     gang: GangSize | None = None
 
 
+class Stall(PlanModel):
+    """A rollout that can stop with `updated` of its `desired` pods on the new template."""
+
+    workload: str
+    updated: int
+    desired: int
+
+
 class Fix(PlanModel):
     """A change for `subject`, after which kube-scheduler `places` so many of a cause's pods.
 
-    `partial` is true if the input lacks pods that may hold the capacity.
+    `partial` is true if the input lacks pods that may hold the capacity. Only an unconfirmed change
+    has `stalls`.
     """
 
     subject: str
@@ -173,15 +182,17 @@ class Fix(PlanModel):
     evicted: tuple[str, ...] = ()
     kubectl: tuple[str, ...] = ()
     partial: bool = False
+    stalls: tuple[Stall, ...] = ()
 
 
 class PendingCause(SparseModel):
-    """A root cause, the pods that it keeps pending, and what to do about it by hand, if that is known.
+    """A root cause, the pods that it keeps pending, and their fixes. The `remedy` has not been tried.
 
     `text` and `remedy` put `fact` into words. `fixes` is None unless the search for them gave an answer.
+    Without fixes, `unconfirmed` places the pods, but its rollout stalls or there was no time to play it.
     """
 
-    omitted_if_none = ("remedy", "fact", "details", "fixes")
+    omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed")
 
     kind: CauseKind
     text: str = ""
@@ -190,6 +201,7 @@ class PendingCause(SparseModel):
     fact: Fact | None = None
     details: CauseDetails | None = None
     fixes: tuple[Fix, ...] | None = None
+    unconfirmed: Fix | None = None
 
 
 ObservationKind = Literal[

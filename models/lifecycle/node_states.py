@@ -105,7 +105,7 @@ class NodeIssue(NamedTuple):
 
 CORDONED: Final = NodeIssue("cordoned", "uncordon the node")
 UNREACHABLE: Final = NodeIssue("unreachable", "restore the node or its kubelet, or delete the Node")
-NOT_READY: Final = NodeIssue("not ready", "check the kubelet, container runtime and network plugin")
+NOT_READY: Final = NodeIssue("not ready", "inspect the kubelet, container runtime and network plugin")
 NO_NETWORK_PLUGIN: Final = NodeIssue(
     "not ready for lack of a network plugin", "install a CNI plugin, or repair its pod on the node"
 )
@@ -116,13 +116,15 @@ SHUT_DOWN: Final = NodeIssue("shut down", "start the node, and remove any out-of
 DISK_PRESSURE: Final = NodeIssue("under disk pressure", "free disk space on the node, or enlarge its disk")
 MEMORY_PRESSURE: Final = NodeIssue("under memory pressure", "free memory on the node")
 PID_PRESSURE: Final = NodeIssue("under PID pressure", "stop the pod that uses up the process IDs")
-NO_NETWORK: Final = NodeIssue("without a pod network", "check the network plugin and the routes")
+NO_NETWORK: Final = NodeIssue("without a pod network", "inspect the network plugin and the routes")
 IMPAIRED_VOLUMES: Final = NodeIssue("unable to attach volumes", "restart the node, and remove the taint")
 UNINITIALISED: Final = NodeIssue(
     "not initialised by its cloud provider", "install or repair the cloud-controller-manager"
 )
-STARTING: Final = NodeIssue("still starting", "check the agent or controller that removes the startup taint")
-WITHDRAWN: Final = NodeIssue("marked as unusable", "check the controller that set the status taint")
+STARTING: Final = NodeIssue(
+    "still starting", "inspect the agent or controller that removes the startup taint"
+)
+WITHDRAWN: Final = NodeIssue("marked as unusable", "inspect the controller that set the status taint")
 IN_MAINTENANCE: Final = NodeIssue("under maintenance", "wait until the maintenance or repair has ended")
 DEPARTING: Final = NodeIssue("being removed", "")
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Literal
 
 from ..moves import Batch, MoveStep
-from ..pending import PendingCause
+from ..pending import PendingCause, SuggestedStep
 from ..plan import Exposure
 from ..plan_model import PlanModel
 from .execution import MoveAnswer
@@ -112,6 +112,20 @@ class Obstacle(PlanModel):
     migrates: bool = False
 
 
+class DrainFix(PlanModel):
+    """Changes of the cluster or the options after which the whole drain was planned again, and is possible.
+
+    That drain leaves the unmovable pods `staying`, and `waits` pods wait for their node to return. It may
+    also work `in_name_order`, and is `conditional` if it has conditions.
+    """
+
+    steps: tuple[SuggestedStep, ...]
+    in_name_order: bool
+    staying: tuple[str, ...] = ()
+    waits: int = 0
+    conditional: bool = False
+
+
 class Stage(PlanModel):
     """Nodes that are drained together, and the batches in which their pods move."""
 
@@ -203,6 +217,8 @@ class Drain(MoveAnswer):
         Empty unless the drain is impossible, or undecided because it depends on an operator.
     once_open : str or None
         If only budgets block the drain: the verdict if each allowed one disruption.
+    fixes : tuple of DrainFix or None
+        None if none was needed, or if the search for them found none in its time.
     down : dict
         Unless the drain is possible, the state of each of its nodes on which evicted pods would never end.
     uncordoned : tuple of str
@@ -226,6 +242,7 @@ class Drain(MoveAnswer):
     once_open: Verdict | None
     uncordoned: tuple[str, ...]
     in_name_order: DrainBaseline
+    fixes: tuple[DrainFix, ...] | None = None
     down: dict[str, str] = {}
     exposure: Exposure = Exposure()
     assumptions: tuple[str, ...] = ()

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from ..pending import Fact, SuggestedStep
+from ..pending import Fact, Stall, SuggestedStep
 from ..plan import Limits
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
@@ -30,7 +30,7 @@ class Suggestion(PlanModel):
     `proven` is true if `placed` comes from a proven optimum of the changed round. `also_placed` are similar
     pods that the plan also places. It leaves the pods `left_out` pending and evicts the pods `evicted`,
     unlike the best plan of the unchanged round. `changes` is a `kubestow what-if` file, and `kubectl` lists
-    shell commands.
+    shell commands. `stalls` are the rollouts that are known not to complete after these commands.
     """
 
     cost: int
@@ -43,6 +43,7 @@ class Suggestion(PlanModel):
     evicted: tuple[str, ...]
     changes: dict[str, Any]
     kubectl: tuple[str, ...]
+    stalls: tuple[Stall, ...] = ()
 
 
 class Suggestions(SparseModel):

@@ -281,8 +281,7 @@ def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: FactRule) -> 
         return [fact("other-revision")]
     if rule != "host-port":
         return []
-    taken = fact("service-port" if _SERVICE_PROXY in pod.metadata.labels else "taken-port", holder_key)
-    return [taken] if names_its_node(cluster, i) else [taken, fact("further-node")]
+    return [fact("service-port" if _SERVICE_PROXY in pod.metadata.labels else "taken-port", holder_key)]
 
 
 @cached(Dependency.SNAPSHOT)

@@ -99,6 +99,7 @@ def issue_facts(cluster: Cluster, nodes: Bools) -> tuple[Fact, ...]:
                 count=int(count),
                 state=states[numbers[position]],
                 repair="; ".join(remedies),
+                cordoned=int(issues == (CORDONED,)),
             )
         )
     return tuple(facts)

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import Counter, defaultdict, deque
 from dataclasses import dataclass, field, replace
 from itertools import chain, count, islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
 from ...framework.cycle.cycle import apply, schedule_one
@@ -19,6 +19,7 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.rules.shared_volumes import attached_once
 from ...framework.state.state import State
+from ...models.checkpoints import checkpoint
 from ...models.kubernetes.budgets import is_healthy
 from ...models.kubernetes.controllers import DaemonSet, Deployment, ReplicaSet, StatefulSet
 from ...models.lifecycle.budget_status import with_recounted_budgets
@@ -44,6 +45,8 @@ if TYPE_CHECKING:
     from ...models.lifecycle.rollouts import RollingWorkload
     from ...models.snapshot import Snapshot
 
+_MAX_ORDERS: Final = 4
+
 
 def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollout, ...]]:
     """Play the rollouts; return the cluster in which they end or hang, with their new pods pending."""
@@ -64,6 +67,22 @@ def with_rollouts(changed: ChangedCluster) -> tuple[ChangedCluster, tuple[Rollou
         factory.store(simulator.objects[key])
     after = with_recounted_budgets(snapshot, without_pods(factory.result(), removed, recreated))
     return replace(_with_reported_pods(changed, added, removed, recreated), snapshot=after), results
+
+
+def stalled_rollouts(changed: ChangedCluster) -> tuple[Rollout, ...]:
+    """Return the rollouts that hang in one of a few orders.
+
+    A ReplicaSet's choice among equally old pods is arbitrary, so a change must not rely on one order.
+    """
+    sizes = [len(each.old) for each in _initial_states(changed) if isinstance(each.workload, Deployment)]
+    n_orders = min(max([1, *sizes]), _MAX_ORDERS) if changed.rollouts else 0
+    for k in range(n_orders):
+        states = list(_initial_states(changed))
+        simulator = _RolloutSimulator(changed.snapshot, states)
+        played = (simulator.play(state, first=k * len(state.old) // n_orders) for state in states)
+        if stalled := tuple(each for each in played if not each.completes):
+            return stalled
+    return ()
 
 
 def _with_remedies(changed: ChangedCluster, results: list[Rollout]) -> tuple[Rollout, ...]:
@@ -236,8 +255,8 @@ class _RolloutSimulator:
                 objects = self.objects[rollout.new[-1].key] = factory.with_claims(indexed, old=old.get(place))
                 factory.store(objects)
 
-    def play(self, rollout: _RolloutState) -> Rollout:
-        """Run one rollout until it is complete or hangs."""
+    def play(self, rollout: _RolloutState, first: int = 0) -> Rollout:
+        """Run one rollout until it completes or hangs. A Deployment starts at its `first` old pod."""
         item, others = rollout.workload, [*rollout.held, *rollout.current]
         uncreated: dict[str, deque[Pod]] = defaultdict(deque)
         for pod in rollout.new:
@@ -245,6 +264,9 @@ class _RolloutSimulator:
         places = {"", *uncreated, *(place_of(item, pod) for pod in others)}
         old = (pod for pod in rollout.old if place_of(item, pod) in places)
         progress = RolloutProgress(item, old, others, self._is_ready, self.snapshot.kube_version)
+        if first and isinstance(item, Deployment):
+            order = list(progress.outdated.items())
+            progress.outdated = dict(order[first:] + order[:first])
         progress.vacant = {place: None for place in uncreated if place and place not in progress.outdated}
         for pod in rollout.old:
             if progress.outdated.get(progress.place(pod)) is not pod:  # its node is to have no such pod
@@ -363,7 +385,7 @@ class _RolloutSimulator:
             elif len(feasible) > 1:
                 self._risks[holder.key] = (
                     f"{held}, so a new pod on another node cannot start (Multi-Attach error); "
-                    "use the strategy Recreate"
+                    "check whether it can use the strategy Recreate"
                 )
 
     def _schedule(self) -> list[str]:
@@ -374,6 +396,7 @@ class _RolloutSimulator:
         for i in sorted(self._queue, key=lambda i: -cluster.pods[i].priority):
             info = cluster.pods[i]
             if info.cls not in failed:
+                checkpoint(16)
                 cycle = schedule_one(framework_for(cluster, i), state, i, self._pdb_tracker)
                 apply(state, cycle, self._pdb_tracker)
                 if cycle.victims:

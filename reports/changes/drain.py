@@ -18,6 +18,7 @@ from ...framework.index.shortfalls import format_rounded_amount
 from ...models.lifecycle.node_states import DOWN_REMEDY
 from ...models.pending import PendingCause
 from ...models.results.drain import Drain, DrainBaseline, Obstacle
+from ..diagnosis.advice import CHECK, drain_fix_lines
 from ..diagnosis.details import detail_lines
 from ..rounds.exposure import exposure_warnings
 from ..terminal.assumptions import assumptions_section
@@ -29,7 +30,6 @@ from ..terminal.workloads import PodNames, workload_of
 from .execution import execution_lines
 
 _MAX_DETAILED: Final = 3
-_ADD_NODE: Final = "add a node that suits them"
 
 
 def drain_report(answer: Drain) -> RenderableType:
@@ -116,10 +116,11 @@ def _stranded_text(number: int) -> str:
 
 
 def _obstacles(answer: Drain) -> list[RenderableType]:
-    """Return a row for each blocker with its remedy; those that differ only in their pods share a row."""
+    """Return a row for each blocker, and the fixes. Blockers that differ only in their pods share a row."""
     blockers: dict[tuple[str, str], tuple[list[str], list[str]]] = defaultdict(lambda: ([], []))
     for pod in (pod for pod in answer.staying if pod.blocks):
-        nodes, pods = blockers[pod.words, pod.remedy]
+        is_moved = any(pod.pod not in fix.staying for fix in answer.fixes or ())
+        nodes, pods = blockers[pod.words, "" if is_moved else pod.remedy]
         nodes.append(pod.node)
         pods.append(pod.pod)
     for why, remedy, on_nodes, blocked in _blocked_pods(answer):
@@ -131,18 +132,30 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
         for texts, (nodes, pods) in blockers.items()
     ]
     title = "Why no order exists" if answer.verdict == "impossible" else "Obstacles"
-    parts = section(title, ("node", "pods", "why", "remedy"), rows, plural_noun="obstacles")
+    width = 4 if any(remedy for _, remedy in blockers) else 3
+    columns = ("node", "pods", "why", CHECK)[:width]
+    parts = section(title, columns, [row[:width] for row in rows], plural_noun="obstacles")
     causes = [cause for each in answer.obstacles for cause in each.causes or each.contention]
     for cause in (causes or _baseline_causes(answer))[:_MAX_DETAILED]:
         parts += [Indented(Text(line), 2) for line in detail_lines(cause, named=True)]
-    if blocking := [pod for pod in answer.staying if pod.blocks]:
-        if options := sorted({option for pod in blocking for option in pod.options}):
-            parts.append(Text(f"  To move protected pods, add {' '.join(options)}"))
-        parts.append(Text("  To drain around the pods that may not move, add --leave-unmovable"))
     if answer.once_open is not None:
         also = ", and no drained node is down" if answer.down else ""
         parts.append(Text(f"  Once each of these PDBs allows one disruption{also}: {answer.once_open}."))
-    return parts
+    return [*parts, *(Indented(Text(line), 2) for line in _advice(answer))]
+
+
+def _advice(answer: Drain) -> Iterator[str]:
+    """Yield the fixes, or say why there are none."""
+    if "fixes" not in answer.model_fields_set:  # none was sought, as in an answer of an earlier release
+        return
+    if answer.fixes:
+        yield from drain_fix_lines(answer.fixes)
+    elif answer.fixes is not None:
+        yield "No fix was found for the whole drain."
+    elif answer.verdict != "possible" and not answer.stats.interrupted:
+        yield "No fix was found in time; a higher --time-limit tries more."
+        if any(pod.blocks for pod in answer.staying):
+            yield f"{CHECK}: --leave-unmovable drains around the pods that may not move"
 
 
 def _blocked_pods(answer: Drain) -> Iterator[tuple[str, str, Sequence[str], Sequence[str]]]:
@@ -163,7 +176,7 @@ def _blocked_pods(answer: Drain) -> Iterator[tuple[str, str, Sequence[str], Sequ
     for cause in _baseline_causes(answer):
         pods = set(cause.pods)
         nodes = [each.node for each in answer.in_name_order.stranded if each.pod in pods]
-        yield f"in name order: {cause.text}", cause.remedy or _ADD_NODE, nodes, cause.pods
+        yield f"in name order: {cause.text}", cause.remedy or "", nodes, cause.pods
 
 
 def _baseline_causes(answer: Drain) -> Sequence[PendingCause]:
@@ -173,22 +186,20 @@ def _baseline_causes(answer: Drain) -> Sequence[PendingCause]:
 
 
 def _remedy(obstacle: Obstacle, answer: Drain, cause: PendingCause | None) -> str:
+    """Return what to check about an obstacle, apart from the fixes."""
     if obstacle.remedies:
-        return ", or ".join(remedy.words for remedy in obstacle.remedies)
+        tried = ("minAvailable", "maxUnavailable", "unhealthyPodEvictionPolicy") if answer.fixes else ()
+        scales = any(step.kind == "replicas" for fix in answer.fixes or () for step in fix.steps)
+        others = (each for each in obstacle.remedies if each.field not in tried)
+        return ", or ".join(each.words for each in others if not (scales and each.field == "replicas"))
     if obstacle.kind == "budget":
         return (
             "cordon the node and wait for the operator" if obstacle.operator else "repair or delete the PDB"
         )
-    remedy = (cause.remedy if cause else None) or _ADD_NODE
-    if cause and cause.kind in ("rejected", "held"):  # these pods would not start on their own node either
-        return remedy
+    remedies = [cause.remedy] if cause and cause.remedy else []
     if obstacle.migrates:
-        return f"{remedy}, or stop the virtual machine, which cannot wait for its node"
-    if answer.rolling is None and set(answer.nodes) <= answer.down.keys():  # no uncordoning brings them back
-        return remedy
-    if answer.rolling is None:
-        return f"{remedy}, or --rolling 1 if the nodes come back"
-    return remedy + (f", or relax PDB {obstacle.budget}" if obstacle.budget else "")
+        remedies.append("stop the virtual machine, which cannot wait for its node")
+    return ", or ".join(remedies)
 
 
 def describe_obstacle(obstacle: Obstacle) -> str:

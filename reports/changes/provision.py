@@ -12,6 +12,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.results.provision import BoughtNodes, Provision, Purchase, PurchaseTier
+from ..diagnosis.advice import CHECK
 from ..rounds.exposure import exposure_lines, exposure_warnings
 from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
@@ -26,7 +27,7 @@ def provision_report(answer: Provision) -> RenderableType:
         Text.assemble((answer.instance, "bold"), ": new nodes for the pending pods"),
         *_headlines(answer),
         *(
-            Text(f"  some of the pods would fit, but {item.text}; first {item.remedy}", "yellow")
+            Text(f"  some of the pods would fit, but {item.text}; first {CHECK}: {item.remedy}", "yellow")
             for item in answer.repairs
         ),
         *_saving(answer),
@@ -192,7 +193,7 @@ def _unscheduled(answer: Provision) -> list[RenderableType]:
 def _rejections(answer: Provision) -> list[RenderableType]:
     rows = []
     for item in answer.refusals:
-        lines = (item.reason, item.detail, item.remedy and f"remedy: {item.remedy}")
+        lines = (item.reason, item.detail, item.remedy and f"{CHECK}: {item.remedy}")
         rows.append((listed(item.pods, 2), listed(item.offers, 3), "\n".join(filter(None, lines))))
     return section("Why no offer helps them", ("pods", "offers", "reason"), rows, plural_noun="reasons")
 

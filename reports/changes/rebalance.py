@@ -16,6 +16,7 @@ from rich.text import Text
 from ...models import tiers
 from ...models.results.consolidation import Consolidation, ConsolidationPlan
 from ...models.results.rebalance import FrontPoint, KeptNode, Protected, Rebalance, Rebalancing
+from ..diagnosis.advice import CHECK
 from ..diagnosis.pending import causes_section
 from ..rounds.exposure import exposure_warnings
 from ..terminal.assumptions import assumptions_section
@@ -79,7 +80,7 @@ def _with_any_remedies(
 ) -> list[RenderableType]:
     """Return a table of nodes, reasons and remedies, without the last column if it is empty."""
     width = 3 if any(remedy for *_, remedy in rows) else 2
-    columns = ("node", heading, "remedy")[:width]
+    columns = ("node", heading, CHECK)[:width]
     return section(title, columns, [row[:width] for row in rows], plural_noun=plural_noun)
 
 

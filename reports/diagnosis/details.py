@@ -1,21 +1,18 @@
-"""Put the numbers of a cause, and its fixes, into words."""
+"""Put the numbers of a cause into words."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
 from ...framework.definitions import names
 from ...framework.index.shortfalls import format_rounded_amount
-from ...models.inputs.step_costs import ADD_NODE
 from ...models.pending import (
     Amount,
     CauseDetails,
-    Fix,
     GangSize,
     Holder,
     NoPreemption,
     PendingCause,
     Rejection,
-    SuggestedStep,
 )
 from ..terminal.text import count, listed
 
@@ -129,24 +126,3 @@ def _preemption_text(preemption: NoPreemption) -> str:
                 f"{listed(preemption.budgets, 3)} is guarded against priorities below {preemption.guard}, "
                 f"and it has {preemption.priority}"
             )
-
-
-def chosen_fixes(cause: PendingCause) -> list[Fix]:
-    """Return the cheapest fix, and the alternative that places the most pods."""
-    fixes = cause.fixes or ()
-    return [*fixes[:1], *sorted(fixes[1:], key=lambda fix: -fix.places)[:1]]
-
-
-def _step_text(step: SuggestedStep) -> str:
-    if step.kind == ADD_NODE:
-        return f"add a node like {step.object.removeprefix('Node ')}"
-    return f"{step.text} ({step.object})"
-
-
-def fix_text(fix: Fix, n_pods: int) -> str:
-    """Return a fix's steps, and its effect on a cause of `n_pods` pods."""
-    steps = " and ".join(map(_step_text, fix.steps))
-    effects = [f"places {fix.places} of the {n_pods}"] if n_pods > 1 else []
-    effects += [f"preempts {listed(fix.evicted, 3)}"] if fix.evicted else []
-    effects += ["unless pods that the input lacks hold the capacity"] if fix.partial else []
-    return "; ".join([steps, *effects])

@@ -11,6 +11,7 @@ from ...models.pending import IneffectiveSelector, Observation
 from ..terminal.entries import Entry, entries_section
 from ..terminal.text import count, listed
 from ..terminal.view import View
+from .advice import CHECK
 from .rules import RULES
 
 _MAX_MESSAGE: Final = 400
@@ -94,17 +95,19 @@ def _entry(observation: Observation) -> Entry:
                 )
             elif likely == "partial" and objects:
                 advice = f"{RULES['recorded-unbound'][1]} ({objects}); for the cause, {advice}"
-            lines = (f"likely reason: {_LIKELY[likely]}", f"remedy: {advice}")
+            lines = (f"likely reason: {_LIKELY[likely]}", f"{CHECK}: {advice}")
             return Entry(pods, f"{fits}the scheduler has reported Unschedulable{age}{quote}", lines)
         case "error":
             return Entry(
                 pods,
                 f"scheduling has failed with an error{age}{quote}",
-                ("remedy: check the scheduler's log",),
+                (f"{CHECK}: read the scheduler's log",),
             )
         case "untried":
             unready = (f"{objects} is not ready",) if objects else ()
-            remedy = f"remedy: check that the scheduler {source} runs and holds its lease, and read its log"
+            remedy = (
+                f"{CHECK}: make sure that the scheduler {source} runs and holds its lease, and read its log"
+            )
             return Entry(
                 pods, f"not tried by any scheduler{age} (no PodScheduled condition)", (*unready, remedy)
             )
@@ -115,7 +118,7 @@ def _entry(observation: Observation) -> Entry:
                 f"a node was chosen, but claim {objects} has waited{age} for {provisioner}",
                 (
                     *([f"the scheduler reported{quote}"] if quote else []),
-                    f"remedy: check that {provisioner} runs, and read its log",
+                    f"{CHECK}: make sure that {provisioner} runs, and read its log",
                 ),
             )
         case "preempted":
@@ -123,7 +126,7 @@ def _entry(observation: Observation) -> Entry:
                 pods, f"the scheduler preempted {objects} of the same workload for a pod of higher priority"
             )
         case "uncreated":
-            remedy = "remedy: remove that obstacle; the controller then tries again"
+            remedy = f"{CHECK}: remove that obstacle; the controller then tries again"
             return Entry((), f"{objects} has failed to create pods{age}{quote}", (remedy,))
 
 
@@ -151,5 +154,5 @@ def _selector_entry(rule: IneffectiveSelector) -> Entry:
     return Entry(
         (),
         f"{rule.workload}: its {rule.rule} over {rule.topology_key} {fault}{spread}",
-        ("remedy: if the rule is meant for its own pods, set labelSelector to their labels",),
+        (f"{CHECK}: if the rule is meant for its own pods, set labelSelector to their labels",),
     )

@@ -16,7 +16,8 @@ from ...models.pending import Fix, PendingCause, PendingSummary, StartingPods
 from ..terminal.entries import Entry, entries_section
 from ..terminal.text import count
 from ..terminal.view import EVERYTHING, View
-from .details import chosen_fixes, detail_lines, fix_text
+from .advice import CHECK, advice_lines, chosen_fixes
+from .details import detail_lines
 from .evidence import contradicted_pods, evidence_section, quoted, selectors_section
 
 _MAX_CAUSES: Final = 10
@@ -47,7 +48,8 @@ def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bo
     template = _COMMANDS.get(cause.kind, _EXPLAIN)
     if cause.fact and cause.fact.rule in _HOLDS_WITH_STEPS:
         template = _SUGGEST
-    if cause.fixes:  # it has the alternatives and their commands; `provision` has nodes for all the pods
+    if cause.fixes and cause.kind != "terminating":
+        # `suggest` has the alternatives and their commands; `provision` has nodes for all the pods
         is_partial = max(fix.places for fix in cause.fixes) < len(cause.pods)
         template = template if cause.kind == "capacity" and is_partial else _SUGGEST
     elif cause.fixes is not None and template == _SUGGEST:  # it is known to find nothing
@@ -58,12 +60,12 @@ def next_command(cause: PendingCause, source: str = "INSTANCE", *, comparing: bo
 
 
 def root_cause_lines(document: Mapping[str, Any], pod: str, view: View) -> list[RenderableType]:
-    """Return the root cause in an answer about one pod or group, and a command that finds a remedy."""
+    """Return the root cause in an answer about one pod or group, and a command that finds a fix."""
     if not (cause := document.get("rootCause")):
         return []
     lines: list[RenderableType] = [Text.assemble("Why such pods stay pending: ", (cause["text"], "yellow"))]
     if cause.get("remedy"):
-        lines.append(Text(f"  remedy: {cause['remedy']}"))
+        lines.append(Text(f"  {CHECK}: {cause['remedy']}"))
     if cause["kind"] not in ("held", "rejected") or cause.get("rule") in _HOLDS_WITH_STEPS:
         template = _WHY if cause.get("rule") == "extra-right" else _SUGGEST
         command = "kubestow " + template.format(source=view.source, pod=shlex.quote(pod))
@@ -129,7 +131,7 @@ def _unfinished_search(summary: PendingSummary, view: View) -> list[RenderableTy
 
 def for_pods(cause: PendingCause, pods: Sequence[str]) -> PendingCause:
     """Return a cause for some of its pods. Its details and fixes are omitted with its first pod."""
-    about_first = {} if cause.pods[0] in pods[:1] else {"details": None, "fixes": None}
+    about_first = {} if cause.pods[0] in pods[:1] else {"details": None, "fixes": None, "unconfirmed": None}
     return cause.model_copy(update={"pods": tuple(pods), **about_first})
 
 
@@ -155,11 +157,8 @@ def causes_section(
     sizes = {cause.pods[0]: len(cause.pods) for cause in causes}  # a fix counts the hidden pods too
     entries = []
     for cause in ranked:
-        lines, fixes = list(detail_lines(cause)), chosen_fixes(cause)
-        lines += [f"remedy: {cause.remedy}"] if cause.remedy else []
-        lines += [
-            f"{'or' if k else 'fix'}: {fix_text(fix, sizes[cause.pods[0]])}" for k, fix in enumerate(fixes)
-        ]
+        fixes = chosen_fixes(cause)
+        lines = [*detail_lines(cause), *advice_lines(cause, sizes.get(cause.pods[0], 0))]
         steps = (
             _kubectl_lines(fixes[0]) if fixes and (view.show_all or len(ranked) <= _MAX_WITH_KUBECTL) else []
         )

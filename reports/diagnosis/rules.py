@@ -1,7 +1,8 @@
 """The words for each rule of a `Fact`.
 
 Each rule has a sentence and a remedy; either may be empty, and both suit any number of pods.
-Their fields are the fact's `values`, and:
+A remedy is never tried, and is printed as something to check. Changes that `suggest` can try belong there.
+The fields are the fact's `values`, and:
 
 - `objects`: the first few of its objects, and `quoted`: the first one, for a shell.
 - `are`, `do`: these verbs, in the number of its objects.
@@ -35,7 +36,7 @@ _SCOPES: Final[_Words] = {
 _BEFORE_ANY_NODE: Final[_Words] = {
     "queue": ("{reason}", ""),
     "no-flavor": ("{reason}", ""),
-    "gate": ("held by scheduling gate {gates}", "check the controller that set the gate, or remove it"),
+    "gate": ("held by scheduling gate {gates}", "inspect the controller that set the gate, or remove it"),
     "own-gate": ("held by scheduling gate {gates}", ""),
     "scheduler-name": (
         "no scheduler profile matches schedulerName {scheduler}",
@@ -43,7 +44,7 @@ _BEFORE_ANY_NODE: Final[_Words] = {
     ),
     "short-group": (
         "pod group {objects} is not tried: it needs {needed} pods, and has {existing}",
-        "create the other members, or lower the group's minimum to {existing}",
+        "create the other members",
     ),
     "untried-group": (
         "pod group {objects} is not tried: {reason}",
@@ -57,7 +58,7 @@ _BEFORE_ANY_NODE: Final[_Words] = {
     ),
     "ephemeral-claim": (
         "the ephemeral volume controller has not created {type} {objects}",
-        "check the pod's events; if the cluster has the claim, add it to the input",
+        "inspect the pod's events; if the cluster has the claim, add it to the input",
     ),
     "deleted-claim": (
         "{type} {objects} {are} being deleted",
@@ -77,7 +78,7 @@ _NODES: Final[_Words] = {
     ),
     "recorded-claims": (
         "the claim {objects} is required",
-        "check its StorageClass and `kubectl describe pvc`",
+        "inspect its StorageClass and `kubectl describe pvc`",
     ),
     "recorded-unbound": (
         "the claim {objects} waits for a volume, not for a node",
@@ -89,14 +90,14 @@ _NODES: Final[_Words] = {
     "no-other-worker": ("no other worker is left, and {also}", ""),
     "absent-node": ("the node selected by name does not exist", ""),
     "own-node": ("only the current node is eligible", ""),
-    "node-name": ("the node is selected by name", "change the node selector"),
+    "node-name": ("the node is selected by name", ""),
     "selector": ("no node matches {selector}", ""),
     "selector-elsewhere": ("no other node matches {selector}", ""),
     "selector-and-volumes": ("no node that reaches the volumes matches {selector}", ""),
     "selector-and-volumes-elsewhere": ("no other node that reaches the volumes matches {selector}", ""),
     "absent-host": ("", "bring that node back, or delete or edit the workload if it is gone for good"),
     "selected-label": ("node {node} seems to be meant, but {also}", "select it by a label that it has"),
-    "other-value": ("", "check the value of {key}: the nodes have {objects}"),
+    "other-value": ("", "inspect the value of {key}: the nodes have {objects}"),
     "absent-label": ("", "label the intended node: kubectl label node NODE {labels}"),
     "imposed-label": (
         "{origin} requires the label {label}, which no node has",
@@ -110,7 +111,7 @@ _NODES: Final[_Words] = {
         "no otherwise suitable node has the label {key}, which the {constraint} requires",
         "label these nodes with {key}",
     ),
-    "cordoned": ("all {scope} are cordoned", "uncordon the node"),
+    "cordoned": ("all {scope} are cordoned", ""),
     "unavailable": ("none of the {scope} is available: {also}", ""),
     "would-fit": ("there is free capacity, but {also}", ""),
     "node-issue": ("{objects} {are} {state}", "{repair}"),
@@ -142,7 +143,7 @@ _VOLUMES: Final[_Words] = {
     ),
     "volume-label": (
         "the volumes require {label}; node {node} is there, but {also}",
-        f"check that the volumes' driver runs on that node, or: {_RELABEL}",
+        f"make sure that the volumes' driver runs on that node, or: {_RELABEL}",
     ),
     "no-value": ("lacks that label", ""),
     "actual-value": ("its label has the value {objects}", ""),
@@ -206,14 +207,14 @@ _VOLUMES: Final[_Words] = {
     "volume-location": ("the volumes are on {location}", ""),
     "not-bound-yet": (
         "PersistentVolume {objects} matches, but is not bound yet",
-        "check the events in `kubectl describe pvc`",
+        "inspect the events in `kubectl describe pvc`",
     ),
     "unsubmitted-binding": ("PersistentVolume {objects} matches, but is not bound yet", _EXPAND),
     "unsubmitted-claim": ("StorageClass {objects} provisions its volume once it is applied", _EXPAND),
     "claim-selector": ("provisioners reject a claim with a selector", "remove the claim's selector"),
     "silent-provisioner": (
         "the provisioner of StorageClass {objects} has not created its volume",
-        "check that {provisioner} runs, and the events in `kubectl describe pvc`",
+        "make sure that {provisioner} runs, and read the events in `kubectl describe pvc`",
     ),
     "selected-node": ("its volume is being provisioned for node {objects}, which cannot take it", _UNSELECT),
     "absent-selected-node": (
@@ -232,7 +233,7 @@ _VOLUMES: Final[_Words] = {
 _CAPACITY: Final[_Words] = {
     "unhealthy-devices": (
         "unhealthy devices: the allocatable {resource} of {objects} is below capacity",
-        "check the devices and the log of their device plugin",
+        "inspect the devices and the log of their device plugin",
     ),
     "not-offered": ("none of the {scope} offers {resource}", ""),
     "no-local-storage": (
@@ -240,8 +241,8 @@ _CAPACITY: Final[_Words] = {
         "remove that request and limit, or enable the kubelet's localStorageCapacityIsolation",
     ),
     "no-huge-pages": ("", "reserve huge pages of that size on a node, and restart its kubelet"),
-    "no-allocatable": ("", "check the Nodes' status.allocatable"),
-    "no-device-plugin": ("", "check the resource's name and its device plugin, or add such a node"),
+    "no-allocatable": ("", "inspect the Nodes' status.allocatable"),
+    "no-device-plugin": ("", "inspect the resource's name and its device plugin, or add such a node"),
     "oversized": ("more {resource} is requested than any of the {scope} has", ""),
     "split-request": (
         "that is summed over a pod's containers",
@@ -253,7 +254,7 @@ _CAPACITY: Final[_Words] = {
         "",
         "raise the kubelet's maxPods, if the pod network has addresses for more, or remove pods",
     ),
-    "small-node": ("", "lower the requests, enlarge the node, or {controller}"),
+    "small-node": ("", "enlarge the node, or {controller}"),
     "full-node": ("", "lower the requests of the pods there, enlarge the node, or {controller}"),
     "devices": ("no free devices for the ResourceClaims on {scope}", ""),
     "may-evict": ("", "with --evict, more may fit by preemption"),
@@ -267,12 +268,12 @@ _OTHER_PODS: Final[_Words] = {
     "anti-affinity": (f"pod anti-affinity over {{subject}} {_EXCLUDES}", ""),
     "affinity": (f"pod affinity to pods {{selector}} over {{subject}} {_EXCLUDES}", ""),
     "host-port": (f"{{subject}}, which is in use, {_EXCLUDES}", ""),
-    "own-replica": ("", "add a node for each further replica, or run fewer"),
+    "own-replica": ("", "run no more replicas than there are nodes for them"),
     "other-revision": (
         "the pod in the way belongs to another revision of the same workload",
-        "let old pods leave first: set the rollout's maxUnavailable to 1, or its strategy to Recreate",
+        "",
     ),
-    "further-node": ("", "or add a node"),
+    "further-node": ("", "or add a node"),  # only in stored answers
     "taken-port": ("", "change the host port, or take it from pods such as {objects}"),
     "service-port": (
         "",

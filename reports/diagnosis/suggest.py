@@ -18,6 +18,7 @@ from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
 from ..terminal.text import count, listed
+from .advice import CHECK, stalls_text
 
 if TYPE_CHECKING:
     from ...models.results.suggest import SuggestDocument, Suggestion, Suggestions
@@ -146,6 +147,8 @@ def _suggestion_details(number: int, suggestion: Suggestion) -> list[RenderableT
         parts.append(f"{listed(suggestion.evicted, 3)} would be evicted")
     if suggestion.left_out:
         parts.append(f"{listed(suggestion.left_out, 3)} would be left unscheduled")
+    if suggestion.stalls:
+        parts.append(f"but {stalls_text(suggestion.stalls)}")
     if not suggestion.cheapest:
         parts.append("a cheaper change may exist")
     if not suggestion.proven:
@@ -163,7 +166,7 @@ def _search_summary(document: SuggestDocument, answer: Suggestions) -> str:
     steps_text = f"The search considered {count(answer.menu, 'step')}."
     if answer.answer == "nothing":
         if answer.remedy:
-            return f"No set of these steps helps. {steps_text} Instead, {answer.remedy}."
+            return f"No set of these steps helps. {steps_text} Instead, {CHECK}: {answer.remedy}."
         others = "" if document.others_may_wait else "--others-may-wait allows displacing pods, "
         return (
             f"No set of these steps helps. {steps_text} Beyond them, {others}rebalance moves several pods, "
@@ -180,5 +183,5 @@ def _search_summary(document: SuggestDocument, answer: Suggestions) -> str:
     if not answer.suggestions[0].cheapest:
         claim = "A cheaper one than the first may exist"
     end = "; there is no further alternative" if answer.complete else ""
-    beyond = f" Beyond them, {answer.remedy}" if answer.remedy else ""
+    beyond = f" Beyond them, {CHECK}: {answer.remedy}" if answer.remedy else ""
     return f"{claim}{end}. {steps_text}{beyond}"

@@ -219,7 +219,10 @@ def _other_cores(document: Mapping[str, Any]) -> list[RenderableType]:
     """Show further minimal sets of rules, if requested."""
     parts: list[RenderableType] = []
     for number, other in enumerate(document.get("otherCores", ()), start=2):
-        rows = [(_rule_text(row), row.get("origin", row["object"]), _outcome_without_rule(row)) for row in other["core"]]
+        rows = [
+            (_rule_text(row), row.get("origin", row["object"]), _outcome_without_rule(row))
+            for row in other["core"]
+        ]
         parts += section(f"Set {number} of blocking rules", _RULE_COLUMNS, rows, plural_noun="rules")
     if "allCores" in document:
         more = "There is no other set." if document["allCores"] else "There may be other sets."

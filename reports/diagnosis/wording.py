@@ -15,7 +15,7 @@ from ...models.results.suggest import Suggestions
 from .rules import RULES, SPECIAL_VALUES
 
 if TYPE_CHECKING:
-    from collections.abc import Container
+    from collections.abc import Callable
 
     from ...models.pending import Fact
     from ...planners.causes.facts import RootCause
@@ -29,7 +29,6 @@ _WORD_FIELDS: Final[dict[type, str]] = {
     Suggestions: "cause",
 }
 """The parts of documents that have a `fact` and a `remedy`, and the field for that fact's sentence."""
-_COVERED_BY_STEPS: Final = ("node-issue", "cordoned")
 
 
 def worded(part: T) -> T:
@@ -49,7 +48,10 @@ def _words(part: Any) -> dict[str, Any]:
     if part.fact is None or getattr(part, field):
         return {}
     if isinstance(part, Suggestions) and part.suggestions:  # only what no step does
-        return {"remedy": remedy_of(part.fact, _COVERED_BY_STEPS)}
+        return {"remedy": remedy_of(part.fact, lambda each: each.rule == "node-issue")}
+    if isinstance(part, PendingCause) and part.fixes is not None:  # the search has covered uncordoning
+        remedy = remedy_of(part.fact, lambda each: bool(each.values.get("cordoned")))
+        return {field: text_of(part.fact), "remedy": remedy or None}
     return {field: text_of(part.fact), "remedy": remedy_of(part.fact) or part.remedy}
 
 
@@ -83,11 +85,9 @@ def text_of(fact: Fact) -> str:
     return text if "{also}" in template else "; ".join(filter(None, (text, fields["also"])))
 
 
-def remedy_of(fact: Fact, without: Container[str] = ()) -> str:
-    """Return the remedies of a fact and its further ones, except those of the rules `without`."""
-    remedies = (
-        RULES[each.rule][1].format_map(_fields(each)) for each in fact.tree() if each.rule not in without
-    )
+def remedy_of(fact: Fact, is_tried: Callable[[Fact], bool] = lambda _: False) -> str:
+    """Return the remedies of a fact and its further ones, except those that a search has tried."""
+    remedies = (RULES[each.rule][1].format_map(_fields(each)) for each in fact.tree() if not is_tried(each))
     return "; ".join(dict.fromkeys(filter(None, remedies)))
 
 

@@ -13,6 +13,7 @@ of steps. Only one of several equivalent unscheduled pods is examined.
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
@@ -24,12 +25,12 @@ from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
 from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
-from ....models.pending import SuggestedStep
 from ....models.progress import ignore_progress
 from ....models.results.suggest import SuggestDocument, Suggestion, Suggestions
 from ....solver.api import solve_round
-from ....solver.deadline import NEVER, Deadline, monotonic
+from ....solver.deadline import NEVER, Deadline, OutOfTime, monotonic
 from ....solver.plans.document import limits_of
+from ....solver.timetable import at_least_quick
 from ...assumptions import of_suggestions, template_conditions
 from ...causes.facts import fact
 from ...harm.notes import harm_notes, victim_notes
@@ -50,6 +51,7 @@ from .move_steps import move_steps
 from .pod_steps import pod_steps
 from .quota_steps import quota_steps
 from .requests import request_steps
+from .rollout_trial import rolling_owners, try_suggestion
 from .search import StepSetSearch, SuggestResults
 from .step import Menu, Step, StepInputs
 from .trial import TrialRunner
@@ -147,6 +149,10 @@ def suggest(
             break
         interrupted = question.run(cutoff.remaining / (len(undecided) - examined), watch)
         answers[question] = question.answer()
+    with Interruption() as interruption, suppress(OutOfTime), at_least_quick(cutoff).enforced():
+        for question in () if interrupted else questions:
+            answers[question] = _with_stalls(question, answers[question])
+    interrupted |= interruption.occurred
     asked_pods = {key for answer in answers.values() for key in answer.pods}
     victims = {key for item in before.plan.nominations if item.pod in asked_pods for key in item.victims}
     notes = list(harm_notes(before, deadline=cutoff))
@@ -173,6 +179,18 @@ def suggest(
         interrupted=interrupted,
         assumptions=tuple(of_suggestions(snapshot, list(answers.values()))),
     )
+
+
+def _with_stalls(question: SuggestQuestion, answer: Suggestions) -> Suggestions:
+    """Play the rollouts that follow each suggestion, as time allows."""
+    pods, suggestions = (info.pod for info in question.subject.infos), list(answer.suggestions)
+    workloads = rolling_owners(question.inputs.owners, pods) if suggestions else []
+    for k, trial in enumerate(question.results.helpful_trials if workloads else ()):
+        if question.cutoff.expired and question.before.cluster.n_nodes > SMALL_NODES:
+            break
+        if rollouts := try_suggestion(question.snapshot, trial.changes, workloads):
+            suggestions[k] = suggestions[k].model_copy(update={"stalls": rollouts.stalls})
+    return answer.model_copy(update={"suggestions": tuple(suggestions)})
 
 
 def _moved_pods(questions: Iterable[SuggestQuestion]) -> Iterator[tuple[str, str]]:
@@ -342,10 +360,7 @@ class SuggestQuestion:
             cost=trial.cost,
             cheapest=cheapest,
             proven=trial.proven and self.before.plan.status == "OPTIMAL",
-            steps=tuple(
-                SuggestedStep(kind=step.kind, object=step.object, text=step.text, cost=step.cost)
-                for step in trial.steps
-            ),
+            steps=tuple(step.document() for step in trial.steps),
             placed={key: node for key, node in sorted(placed.items()) if key in self.subject.keys},
             also_placed=tuple(key for key in self.equivalent_pods if key in placed),
             left_out=tuple(sorted(self.before.plan.placed().keys() - placed.keys())),

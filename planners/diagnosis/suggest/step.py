@@ -6,11 +6,12 @@ The *subject* is the pending pod or pod group for which changes are suggested.
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ....models.lifecycle.owners import Owners
+from ....models.lifecycle.owners import Owners, owner_key
+from ....models.pending import SuggestedStep
 from ..why.reasons.base import listed
 
 if TYPE_CHECKING:
@@ -85,6 +86,10 @@ class Step:
     via_controller: bool = False
     moved_pod: str = ""
 
+    def document(self) -> SuggestedStep:
+        """Return it as part of an answer."""
+        return SuggestedStep(kind=self.kind, object=self.object, text=self.text, cost=self.cost)
+
 
 @dataclass(frozen=True, kw_only=True, eq=False)
 class RequestRange:
@@ -157,3 +162,14 @@ class StepInputs:
         """Name the pods of one class."""
         pods = sorted(self.subject.keys_of_class(info))
         return f"Pod {listed(pods)}"
+
+    def on_workloads(self, steps: Iterable[Step]) -> tuple[SuggestedStep, ...]:
+        """Return the steps with the workload in place of its pods, since that is what a user changes."""
+        workloads = {
+            name: self.owners.workload_name(info.pod) or " ".join(owner_key(info.pod))
+            for info in self.subject.representatives
+            if info.pod.metadata.controller
+            for name in (self.class_name(info), f"Pod {info.key}")
+        }
+        renamed = (replace(step, object=workloads.get(step.object, step.object)) for step in steps)
+        return tuple(dict.fromkeys(step.document() for step in renamed))

@@ -34,10 +34,14 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
         return
     pods = active_pods(inputs.snapshot, item)
     current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
-    if len(current) == len(pods) or not inputs.subject.keys <= current:
-        return
+    if len(current) < len(pods) and inputs.subject.keys <= current:
+        yield from old_pods_first(item, len(pods))
+
+
+def old_pods_first(item: Deployment | DaemonSet, n_pods: int) -> Iterator[Step]:
+    """Yield the settings that let more and more of a workload's old pods leave before new ones are ready."""
     if isinstance(item, DaemonSet):
-        surges = rollout_limits(item, len(pods))[0]
+        surges = rollout_limits(item, n_pods)[0]
         field, settings = "updateStrategy", [{"maxSurge": 0, "maxUnavailable": 1}] if surges else []
     else:
         replicas = item.spec.replicas
@@ -50,6 +54,7 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
             object=f"{item.kind} {item.key}",
             text=f"{' and '.join(f'{k} {v}' for k, v in setting.items())}, so that old pods leave first",
             units=level,
+            cost=level * step_costs.DEFAULT_COSTS[step_costs.ROLLOUT],
             series=step_costs.ROLLOUT,
             level=level,
             change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),

@@ -1,0 +1,84 @@
+"""Apply a proposed change, let the cluster settle, and plan the whole drain again."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from ....models.inputs.changes import ChangeSet
+from ....models.results.drain import DrainFix
+from ....solver.timetable import Timetable
+from ...comparison.rollouts import with_rollouts
+from ...disruption.moves.drain import plan_drain
+from ...disruption.new_pods import with_new_pods_running
+from ..suggest.rollout_trial import try_rollouts
+
+if TYPE_CHECKING:
+    from ....models.inputs.changes import Change, ChangedCluster
+    from ....models.pending import SuggestedStep
+    from ....models.results.drain import Drain
+    from ....models.snapshot import Snapshot
+    from ....solver.deadline import Deadline
+    from ....solver.options import SolveOptions
+    from ...disruption.moves.task import DrainOptions
+
+
+@dataclass(frozen=True)
+class Proposal:
+    """Some steps, as `changes` of the cluster or as other `options`."""
+
+    steps: tuple[SuggestedStep, ...]
+    changes: tuple[Change, ...] = ()
+    options: DrainOptions | None = None
+
+
+@dataclass(frozen=True, eq=False)
+class Attempt:
+    """The drain's `answer` in the cluster and with the options that some `steps` lead to."""
+
+    snapshot: Snapshot
+    options: DrainOptions
+    answer: Drain
+    steps: tuple[SuggestedStep, ...] = ()
+
+    @property
+    def succeeds(self) -> bool:
+        """Whether the drain has a replayed order."""
+        return self.answer.verdict == "possible"
+
+    def after(self, proposal: Proposal, search: SolveOptions, deadline: Deadline) -> Attempt | None:
+        """Return the next attempt; None if the change is invalid, stalls a rollout or strands a new pod."""
+        snapshot, steps = self.snapshot, (*self.steps, *proposal.steps)
+        if proposal.changes:
+            trial = try_rollouts(snapshot, ChangeSet(name="fix", changes=proposal.changes))
+            if trial is None or trial.stalls or (settled := _settled(trial.changed)) is None:
+                return None
+            snapshot, steps = settled, (*steps, *(step.document() for step in trial.further))
+        options = proposal.options or self.options
+        search = replace(search, time_limit=max(deadline.remaining / 2, 1e-6), workers=1)
+        timetable = Timetable(search.time_limit, is_timed=False)
+        answer = plan_drain(
+            snapshot, self.answer.nodes, options, search, watch=deadline.enforcing(), timetable=timetable
+        )
+        if answer.stats.interrupted:
+            raise KeyboardInterrupt
+        return Attempt(snapshot, options, answer, steps)
+
+    def fix(self) -> DrainFix:
+        """Describe an attempt that succeeds."""
+        answer = self.answer
+        return DrainFix(
+            steps=self.steps,
+            in_name_order=answer.in_name_order.finished,
+            staying=tuple(pod.pod for pod in answer.staying if pod.remedy),
+            waits=answer.waits,
+            conditional=bool(answer.conditions),
+        )
+
+
+def _settled(changed: ChangedCluster) -> Snapshot | None:
+    """Return the cluster after its rollouts, with its new pods running; None if one of them finds no node."""
+    changed, _ = with_rollouts(changed)
+    new = frozenset((*changed.new_pods, *changed.recreated))
+    snapshot = with_new_pods_running(replace(changed.snapshot, expanded=new))
+    return None if any(pod.key in new and not pod.spec.node_name for pod in snapshot.pods) else snapshot

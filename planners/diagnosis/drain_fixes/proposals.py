@@ -1,0 +1,101 @@
+"""Propose the options and the changes of PodDisruptionBudgets that lift a drain's obstacles."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from typing import TYPE_CHECKING, Final
+
+from ....models.inputs.changes import Patch, ScaleWorkload
+from ....models.inputs.step_costs import BUDGET, DEFAULT_COSTS
+from ....models.lifecycle.owners import Owners
+from ....models.pending import SuggestedStep
+from ..suggest.kubectl import budget_patch
+from .attempt import Proposal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ....models.results.drain import Obstacle, Remedy
+    from ....models.snapshot import Snapshot
+    from .attempt import Attempt
+
+OPTION: Final = "option"
+"""The kind of a step that adds a flag."""
+
+
+def for_unmovable_pods(attempt: Attempt) -> Iterator[Proposal]:
+    """Yield the flags that lift protections, and the one that leaves the pods in place."""
+    options = attempt.options
+    if flags := sorted({flag for pod in attempt.answer.staying if pod.blocks for flag in pod.options}):
+        old = options.moves
+        moves = replace(
+            old,
+            delete_emptydir_data=old.delete_emptydir_data or "--delete-emptydir-data" in flags,
+            ignore_host_path=old.ignore_host_path or "--ignore-host-path" in flags,
+            ignore_annotations=old.ignore_annotations or "--ignore-annotations" in flags,
+        )
+        yield Proposal(_flag_steps(" ".join(flags)), options=replace(options, moves=moves))
+    yield Proposal(_flag_steps("--leave-unmovable"), options=replace(options, leave_unmovable=True))
+
+
+def for_closed_budgets(attempt: Attempt, obstacles: Sequence[Obstacle]) -> Iterator[Proposal]:
+    """Yield changes that open all closed PDBs at once: by the first remedy of each, then by the second."""
+    choices = [
+        [each for remedy in obstacle.remedies if (each := _applied(attempt.snapshot, obstacle, remedy))]
+        for obstacle in obstacles
+    ]
+    for k in range(max(map(len, choices)) if all(choices) else 0):
+        yield _together([each[min(k, len(each) - 1)] for each in choices])
+
+
+def for_waiting(attempt: Attempt) -> Iterator[Proposal]:
+    """Yield the changes that let pods wait for their node: a rolling drain, and then looser PDBs."""
+    answer = attempt.answer
+    if answer.rolling is None:
+        if not answer.down:  # no uncordoning brings such a node back
+            yield Proposal(_flag_steps("--rolling 1"), options=replace(attempt.options, rolling=1))
+    elif refused := Counter(each.budget for each in answer.in_name_order.refused):
+        limits = (
+            (budget.key, budget_patch(budget, (budget.status.disruptions_allowed or 0) + refused[budget.key]))
+            for budget in attempt.snapshot.pod_disruption_budgets
+            if budget.key in refused
+        )
+        yield _together([_budget_edit(key, *patch["spec"].popitem()) for key, patch in limits])
+
+
+def _flag_steps(flags: str) -> tuple[SuggestedStep, ...]:
+    return (SuggestedStep(kind=OPTION, object="", text=f"add {flags}", cost=0),)
+
+
+def _applied(snapshot: Snapshot, obstacle: Obstacle, remedy: Remedy) -> Proposal | None:
+    """Return a remedy as a change; None if it is none that can be tried, such as a pod's recovery."""
+    match remedy.field:
+        case "minAvailable" | "maxUnavailable":
+            return _budget_edit(str(obstacle.budget), remedy.field, remedy.value)
+        case "unhealthyPodEvictionPolicy":
+            return _budget_edit(str(obstacle.budget), remedy.field, "AlwaysAllow")
+        case "replicas":
+            owners, covered = Owners(snapshot), set(obstacle.pods)
+            if top := next((owners.top(pod) for pod in snapshot.pods if pod.key in covered), None):
+                step = SuggestedStep(
+                    kind="replicas",
+                    object=f"{top.kind} {top.key}",
+                    text=remedy.words,
+                    cost=DEFAULT_COSTS[BUDGET],
+                )
+                return Proposal((step,), (ScaleWorkload(f"{top.kind}/{top.key}", remedy.value),))
+    return None
+
+
+def _budget_edit(key: str, field: str, value: int | str) -> Proposal:
+    other_limit = {"minAvailable": None, "maxUnavailable": None} if isinstance(value, int) else {}
+    step = SuggestedStep(
+        kind=BUDGET, object=f"PodDisruptionBudget {key}", text=f"{field} {value}", cost=DEFAULT_COSTS[BUDGET]
+    )
+    return Proposal((step,), (Patch(f"PodDisruptionBudget/{key}", {"spec": {**other_limit, field: value}}),))
+
+
+def _together(proposals: Sequence[Proposal]) -> Proposal:
+    steps = tuple(step for each in proposals for step in each.steps)
+    return Proposal(steps, tuple(change for each in proposals for change in each.changes))
