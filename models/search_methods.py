@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .errors import KubestowError
+from .errors import OptionError
 
 CP_SAT: Final = "cp-sat"
 LOCAL_SEARCH: Final = "local-search"
@@ -44,14 +44,14 @@ def parse_methods(value: object) -> tuple[str, ...] | None:
     if value is None:
         return None
     if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
-        raise KubestowError(f"--methods: must be a list of names, such as [{CP_SAT}], not {value!r}")
+        raise OptionError("--methods", f"must be a list of names, such as [{CP_SAT}], not {value!r}")
     selected = dict.fromkeys(option_name(name.strip()) for name in names)
     for name in selected:
         if name != "all" and name not in METHODS:
-            raise KubestowError(f"--methods: '{name}' is not one of all, {', '.join(METHODS)}")
+            raise OptionError("--methods", f"'{name}' is not one of all, {', '.join(METHODS)}")
     if "all" in selected:
         return None
     for name in selected:
         if (needed := METHODS[name]) and needed not in selected:
-            raise KubestowError(f"--methods: {name} needs {needed}; add that")
+            raise OptionError("--methods", f"{name} needs {needed}; add that")
     return tuple(name for name in METHODS if name in selected)

@@ -271,9 +271,7 @@ class Variant(StudyPart):
     max_evictions: int | None = Field(default=None, ge=0)
     max_violations: int | None = Field(default=None, ge=0)
     rights: Literal["full", "kube-scheduler"] | None = None
-    methods: Annotated[
-        tuple[str, ...] | None, BeforeValidator(_as_validator(parse_methods, "--methods: "))
-    ] = None
+    methods: Annotated[tuple[str, ...] | None, BeforeValidator(_as_validator(parse_methods))] = None
 
 
 class OwnScheduler(StudyPart):

@@ -46,8 +46,9 @@ class StoredRules:
     def find(self, row: Mapping[str, Any]) -> Reason | None:
         """Return the rule of a core's row. Rows up to 0.4 have no key, and are found by their text."""
         place, text = (row["kind"], row["object"], row["field"]), row["text"]
-        if row.get("key"):
-            return self._by_key.get((*place, row["key"]))
+        key = row.get("key") or ""
+        if (rule := self._by_key.get((*place, key.partition(".")[0]))) and rule.stored_key(text) == key:
+            return rule
         return self._by_identity.get((*place, text)) or self._by_identity.get((*place, current_wording(text)))
 
 

@@ -80,7 +80,8 @@ class _FixSearch:
         unfinished = []
         for following in self._following(attempt):
             if following.succeeds:
-                self.fixes.append(following.fix())
+                fix = following.fix()
+                self.fixes = [*(each for each in self.fixes if not _supersedes(fix, each)), fix]
             else:
                 unfinished.append(following)
         for following in unfinished:
@@ -159,6 +160,11 @@ class _FixSearch:
     def _require_time(self) -> None:
         if self._deadline.remaining <= self._attempt_seconds:
             raise OutOfTime
+
+
+def _supersedes(fix: DrainFix, other: DrainFix) -> bool:
+    """Whether a fix moves the same pods as another, with only some of its steps."""
+    return set(fix.steps) < set(other.steps) and fix.staying == other.staying
 
 
 def _kind_of(step: SuggestedStep) -> object:

@@ -35,7 +35,7 @@ def unready(name, message):
     [
         (NO_CNI, "install a CNI plugin, or repair its pod on the node"),
         ("PLEG is not healthy: pleg was last seen active 3m5s ago", "restart the container runtime"),
-        ("something else", "check the kubelet, container runtime and network plugin"),
+        ("something else", "inspect the kubelet, container runtime and network plugin"),
     ],
 )
 def test_remedy_of_an_unready_node_follows_the_kubelet_message(message, remedy):

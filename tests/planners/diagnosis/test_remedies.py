@@ -50,7 +50,7 @@ def test_scheduled_pod_in_phase_pending_is_reported_as_not_started(condition, ob
     "selector, remedy",
     [
         ({"edge": "true"}, "label the intended node: kubectl label node NODE edge=true"),
-        ({"disk": "sdd"}, "check the value of disk: the nodes have 'ssd'"),
+        ({"disk": "sdd"}, "inspect the value of disk: the nodes have 'ssd'"),
         ({"node.kubernetes.io/instance-type": "large"}, None),
     ],
 )
@@ -108,13 +108,13 @@ def test_pod_of_a_removed_node_is_not_sent_away_from_its_data(has_data):
     assert "bring that node back" in answer.remedy
 
 
-@pytest.mark.parametrize("selector, more_nodes", [({}, "; or add a node"), ({HOST: "n1"}, "")])
-def test_host_port_conflict_names_the_holder(selector, more_nodes):
+@pytest.mark.parametrize("selector", [{}, {HOST: "n1"}])
+def test_host_port_conflict_names_the_holder(selector):
     pods = [bare_pod("old", 100, nodeName="n1"), bare_pod("new", 100, nodeSelector=selector)]
     for pod in pods:
         pod["spec"]["containers"][0]["ports"] = [{"containerPort": 80, "hostPort": 80}]
     remedy = only_cause([node("n1"), *pods]).remedy
-    assert remedy == f"change the host port, or take it from pods such as default/old{more_nodes}"
+    assert remedy == "change the host port, or take it from pods such as default/old"
 
 
 @pytest.mark.parametrize("has_budget", [False, True])

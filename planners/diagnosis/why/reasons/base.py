@@ -73,7 +73,7 @@ class Reason:
     def document(self) -> dict[str, Any]:
         """Return it as a JSON value."""
         return {
-            "key": self.key,
+            "key": self.stored_key(self.text),
             "kind": self.kind,
             "object": self.object,
             "field": self.field,
@@ -93,6 +93,10 @@ class Reason:
             default=lambda part: part.model_dump(mode="json", by_alias=True, exclude_defaults=True),
         )
         return f"{self.kind}-{sha256(data.encode()).hexdigest()[:12]}"
+
+    def stored_key(self, text: str) -> str:
+        """Return `key` with a checksum of the text beside it, which tells an edit from a later rewording."""
+        return f"{self.key}.{sha256(text.encode()).hexdigest()[:6]}"
 
     @property
     def identity(self) -> tuple[str, str, str, str]:

@@ -26,7 +26,7 @@ def test_every_blocking_reason_has_a_remedy():
 def test_all_blockers_of_one_pod_are_named_at_once():
     volumes = [{"name": "a", "emptyDir": {}}, {"name": "b", "hostPath": {"path": "/b"}}]
     result = drain(owned(volumes=volumes), budget("web", minAvailable=1))
-    assert "add --delete-emptydir-data --ignore-host-path\n" in str(result)
+    assert "add --delete-emptydir-data --ignore-host-path and minAvailable 0" in str(result)
     assert [each.budget for each in result.answer.obstacles] == [None, "default/web"]
 
 
