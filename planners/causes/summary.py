@@ -92,7 +92,8 @@ def cause_of_pod(cluster: Cluster, state: State, i: int) -> RootCause:
         return cause
     deadline, snapshot = Deadline.after(_POD_SECONDS), cluster.snapshot
     with suppress(OutOfTime):
-        greedy = solve_greedy_round(snapshot, watch=deadline.enforcing(), like=cluster)
+        watch = deadline.fraction(1 / (1 + _MIN_ROUNDS)).enforcing()
+        greedy = solve_greedy_round(snapshot, watch=watch, like=cluster)
         if (seconds := deadline.remaining) > _MIN_ROUNDS * greedy.plan.stats.wall_seconds:
             best = solve_round(snapshot, SolveOptions(time_limit=seconds, workers=1), like=cluster)
             if best.plan.stats.interrupted:

@@ -30,7 +30,7 @@ def fit_report(answer: Fit) -> RenderableType:
         lines.append(Text(f"  admission rejects the next copy: {answer.rejected}"))
     lines += [Text(f"  quota limits the next copy: {text}") for text in answer.quotas]
     if answer.cause and not answer.quotas and answer.cause.kind != "order":
-        remedy = f"; {CHECK}: {answer.cause.remedy}" if answer.cause.remedy else ""
+        remedy = f"\n  {CHECK}: {answer.cause.remedy}" if answer.cause.remedy else ""
         lines.append(Text(f"  why further copies stay pending: {answer.cause.text}{remedy}"))
     if answer.evict and answer.limits is not None:
         lines.append(Text(f"  eviction limits: {describe_limits(answer.limits)}"))

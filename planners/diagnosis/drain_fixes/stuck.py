@@ -70,24 +70,30 @@ def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal
     if not keys:
         return
     inputs = StepInputs(snapshot, with_replicas(stuck, keys), _COSTS)
-    drained = {f"Node {name}" for name in attempt.answer.nodes}
-    is_editable = all(owner_key(info.pod)[0] != "Job" for info in inputs.subject.infos)
-    menu = Menu(
-        tuple(
-            step
-            for step in menu_of(inputs).steps
-            if (step.kind == step_costs.ADD_NODE or step.object not in drained)
-            and (is_editable or not step.subject_only)
-        )
-    )
     seen: Counter[frozenset[str]] = Counter()
-    for steps in candidates(inputs, menu, stuck):
+    for steps in candidates(inputs, _menu(attempt, inputs), stuck):
         kinds = frozenset(step.kind for step in steps)
         if seen[kinds] < _MAX_PER_KIND and not any(earlier < kinds for earlier in seen):
             seen[kinds] += 1
             for variant in _with_requests(inputs, steps):
                 changes = on_templates(snapshot, change_set_of(snapshot, variant, "fix")).changes
                 yield Proposal(inputs.on_workloads(variant), changes)
+
+
+def _menu(attempt: Attempt, inputs: StepInputs) -> Menu:
+    """Return the steps that suit a drain. The new nodes that are most like the subject's own come first."""
+    drained = {f"Node {name}" for name in attempt.answer.nodes}
+    is_editable = all(owner_key(info.pod)[0] != "Job" for info in inputs.subject.infos)
+    steps = (
+        step
+        for step in menu_of(inputs).steps
+        if (step.kind == step_costs.ADD_NODE or step.object not in drained)
+        and (is_editable or not step.subject_only)
+    )
+    labels = {f"Node {node.name}": node.metadata.labels for node in inputs.snapshot.nodes}
+    hosts = (pod.spec.node_name for pod in attempt.snapshot.pods if pod.key in inputs.subject.keys)
+    own = labels.get(f"Node {next(hosts, '')}", {}).items()
+    return Menu(tuple(sorted(steps, key=lambda step: -len(own & labels.get(step.object, {}).items()))))
 
 
 def _with_requests(inputs: StepInputs, steps: tuple[Step, ...]) -> Iterator[tuple[Step, ...]]:

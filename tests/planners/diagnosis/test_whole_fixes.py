@@ -47,7 +47,9 @@ def budget(**limit):
 
 
 def drain(*objects, **options):
-    return ks.drain(snapshot_of([node("a"), node("b", zone="west"), *objects]), ["a"], **SEARCH | options)
+    return ks.drain(
+        snapshot_of([node("a", zone="east"), node("b", zone="west"), *objects]), ["a"], **SEARCH | options
+    )
 
 
 def kinds(fixes):
@@ -63,7 +65,7 @@ def raising(error):
 
 # -- drains --
 
-PINNED = deployment("aa", nodeSelector={ZONE: "a"})
+PINNED = deployment("aa", nodeSelector={ZONE: "east"})
 
 
 @pytest.mark.parametrize("allowed, rolling", [(1, ["option", "budget"]), (2, ["option"])])
@@ -93,14 +95,20 @@ def test_further_replica_is_a_fix_only_if_the_remaining_node_holds_both(cpu, is_
 
 
 def test_only_a_node_that_is_not_drained_is_uncordoned():
-    spare = node("c") | {"spec": {"unschedulable": True}}
+    spare = node("c", zone="east") | {"spec": {"unschedulable": True}}
     [step] = drain(spare, *PINNED).answer.fixes[0].steps
     assert (step.kind, step.object) == ("uncordon", "Node c")
 
 
 def test_pods_without_their_workload_in_the_input_get_fixes():
-    fixes = drain(pod("shop/web-0", "a", nodeSelector={ZONE: "a"})).answer.fixes
+    fixes = drain(pod("shop/web-0", "a", nodeSelector={ZONE: "east"})).answer.fixes
     assert kinds(fixes) == [["nodeSelector"], ["addNode"], ["option"]]
+
+
+def test_new_node_resembles_that_of_the_stranded_pod():
+    nodes = [node(f"n{k}", zone=f"z{k}") for k in range(6)]
+    snapshot = snapshot_of([*nodes, pod("shop/web-0", "n4", nodeSelector={ZONE: "z4"})])
+    assert "add a node like n4" in str(ks.drain(snapshot, [f"n{k}" for k in range(5)], **SEARCH))
 
 
 def test_fix_omits_an_option_that_frees_no_pod():
@@ -140,8 +148,10 @@ def test_change_that_stalls_the_rollout_in_some_order_is_no_fix(old):
 @pytest.mark.slow
 def test_fix_includes_the_strategy_that_its_rollout_needs():
     apart = {"requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": HOST, "labelSelector": WEB}]}
-    web = deployment(["a", None], nodeSelector={ZONE: "a"}, affinity={"podAntiAffinity": apart})
-    [cause] = ks.pending(snapshot_of([node("a"), node("b", zone="west"), *web]), **SEARCH).summary.causes
+    web = deployment(["a", None], nodeSelector={ZONE: "east"}, affinity={"podAntiAffinity": apart})
+    [cause] = ks.pending(
+        snapshot_of([node("a", zone="east"), node("b", zone="west"), *web]), **SEARCH
+    ).summary.causes
     assert kinds(cause.fixes)[0] == ["nodeSelector", "rollout"]
     assert any("maxUnavailable" in line for line in cause.fixes[0].kubectl if line.startswith("kubectl"))
 
