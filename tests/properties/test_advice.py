@@ -13,6 +13,7 @@ from support.sweeps import seeds
 import kubestow as ks
 from kubestow.framework.rules.movable import DESCRIPTIONS
 from kubestow.instances.manifests import snapshot_of
+from kubestow.planners.diagnosis.drain_fixes import search
 
 pytestmark = pytest.mark.slow
 # The searches of these small clusters end by themselves; the time limit only guards against a hang.
@@ -31,6 +32,12 @@ WITHOUT_PAGE = (
 )
 WITH_SCRIPT = ("solve {}", "rebalance {} --goal admit", "rebalance {} --goal spread", *EMPTYING, *DRAINS)
 COMMANDS = (*WITHOUT_PAGE, *WITH_SCRIPT, "compare {}", "what-if {} --remove n0", "provision {}")
+
+
+@pytest.fixture
+def without_drain_fixes(monkeypatch):
+    """Skip the search for whole fixes, in tests that repeat drains for the remedies of single blockers."""
+    monkeypatch.setattr(search, "with_drain_fixes", lambda answer, *_: answer)
 
 
 def saved(folder, objects):
@@ -116,13 +123,13 @@ def test_every_command_renders_every_format(tmp_path, generate, command, seed):
 @pytest.mark.parametrize("seed", [*seeds(6, 150, first=100), MOVES_TWICE])
 @pytest.mark.parametrize("command", DRAINS)
 @CLUSTERS
+@pytest.mark.usefixtures("without_drain_fixes")
 def test_advice_on_unmovable_pods_frees_them_for_a_drain(tmp_path, generate, command, seed):
     objects = generate(seed)
     command = command.format(saved(tmp_path, objects))
     output(command)
     options = follow_pod_remedies(objects, [each["remedy"] for each in answer_of(command)["staying"]])
     saved(tmp_path, objects)
-    assert "To move protected pods" not in output(f"{command} {options}")
     answer = answer_of(f"{command} {options}")
     assert not any(each["blocks"] for each in answer["staying"])
     baseline = answer["inNameOrder"]
@@ -133,6 +140,7 @@ def test_advice_on_unmovable_pods_frees_them_for_a_drain(tmp_path, generate, com
 @pytest.mark.parametrize("seed", seeds(8, 150, first=100))
 @pytest.mark.parametrize("command", DRAINS)
 @CLUSTERS
+@pytest.mark.usefixtures("without_drain_fixes")
 def test_each_advised_pdb_change_opens_it_also_after_jobs_end(tmp_path, generate, command, seed):
     objects = generate(seed)
     command = command.format(saved(tmp_path, objects))

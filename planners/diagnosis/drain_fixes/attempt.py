@@ -34,12 +34,16 @@ class Proposal:
 
 @dataclass(frozen=True, eq=False)
 class Attempt:
-    """The drain's `answer` in the cluster and with the options that some `steps` lead to."""
+    """The drain's `answer` in the cluster and with the options that some `steps` lead to.
+
+    Those steps have added the `new_nodes`.
+    """
 
     snapshot: Snapshot
     options: DrainOptions
     answer: Drain
     steps: tuple[SuggestedStep, ...] = ()
+    new_nodes: tuple[str, ...] = ()
 
     @property
     def succeeds(self) -> bool:
@@ -48,12 +52,13 @@ class Attempt:
 
     def after(self, proposal: Proposal, search: SolveOptions, deadline: Deadline) -> Attempt | None:
         """Return the next attempt; None if the change is invalid, stalls a rollout or strands a new pod."""
-        snapshot, steps = self.snapshot, (*self.steps, *proposal.steps)
+        snapshot, steps, new_nodes = self.snapshot, (*self.steps, *proposal.steps), self.new_nodes
         if proposal.changes:
             trial = try_rollouts(snapshot, ChangeSet(name="fix", changes=proposal.changes))
             if trial is None or trial.stalls or (settled := _settled(trial.changed)) is None:
                 return None
             snapshot, steps = settled, (*steps, *(step.document() for step in trial.further))
+            new_nodes += trial.changed.new_nodes
         options = proposal.options or self.options
         search = replace(search, time_limit=max(deadline.remaining / 2, 1e-6), workers=1)
         timetable = Timetable(search.time_limit, is_timed=False)
@@ -62,7 +67,7 @@ class Attempt:
         )
         if answer.stats.interrupted:
             raise KeyboardInterrupt
-        return Attempt(snapshot, options, answer, steps)
+        return Attempt(snapshot, options, answer, steps, new_nodes)
 
     def fix(self) -> DrainFix:
         """Describe an attempt that succeeds."""

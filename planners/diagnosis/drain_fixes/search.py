@@ -84,7 +84,7 @@ class _FixSearch:
                 self.fixes = [*(each for each in self.fixes if not _supersedes(fix, each)), fix]
             else:
                 unfinished.append(following)
-        for following in unfinished:
+        for following in sorted(unfinished, key=self._distance) if _strands_pods(attempt) else unfinished:
             if self._is_wanted(following.steps):
                 self.extend(following)
 
@@ -137,7 +137,7 @@ class _FixSearch:
             return self._distance(with_nodes(count) or attempt)
 
         count = 1
-        while distance(count) > 0 and distance(2 * count) < distance(count):
+        while 0 < distance(count) < self._distance(attempt) and distance(2 * count) < distance(count):
             count *= 2
         counts = range(count // 2 + 1, count + 1)
         return with_nodes(counts[bisect_left(counts, True, key=lambda n: distance(n) <= distance(count))])
@@ -160,6 +160,11 @@ class _FixSearch:
     def _require_time(self) -> None:
         if self._deadline.remaining <= self._attempt_seconds:
             raise OutOfTime
+
+
+def _strands_pods(attempt: Attempt) -> bool:
+    """Whether all pods may move, so that only their placement is in the way."""
+    return all(each.kind in ("room", "order") for each in attempt.answer.obstacles)
 
 
 def _supersedes(fix: DrainFix, other: DrainFix) -> bool:

@@ -83,11 +83,12 @@ def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal
 def _menu(attempt: Attempt, inputs: StepInputs) -> Menu:
     """Return the steps that suit a drain. The new nodes that are most like the subject's own come first."""
     drained = {f"Node {name}" for name in attempt.answer.nodes}
+    added = {f"Node {name}" for name in attempt.new_nodes}
     is_editable = all(owner_key(info.pod)[0] != "Job" for info in inputs.subject.infos)
     steps = (
         step
         for step in menu_of(inputs).steps
-        if (step.kind == step_costs.ADD_NODE or step.object not in drained)
+        if step.object not in (added if step.kind == step_costs.ADD_NODE else drained)
         and (is_editable or not step.subject_only)
     )
     labels = {f"Node {node.name}": node.metadata.labels for node in inputs.snapshot.nodes}
