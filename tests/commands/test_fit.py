@@ -55,8 +55,8 @@ def test_table_shows_optimal_and_greedy_counts(run_fit):
         lines[0],
         "  most:   2 copies, proven",
         "  greedy: 2 copies (kube-scheduler's algorithm)",
-        "  why further copies stay pending: not enough free cpu on eligible nodes; "
-        "with --evict, more may fit by preemption",
+        "  why further copies stay pending: not enough free cpu on eligible nodes",
+        "  check (unconfirmed): with --evict, more may fit by preemption",
         "New pods per node",
         "  node   most   greedy",
         "  ────────────────────",
