@@ -332,6 +332,8 @@ class CoreRule(PlanModel):
     `counts` applies to spread constraints.
     """
 
+    key: str | None = None  # identifies the rule for `check`, whatever its `text`
+    origin: str | None = None  # the object of another system that imposes the rule
     kind: str
     object: str
     field: str

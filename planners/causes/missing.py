@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
+    from ...models.fact_rules import FactRule
     from ...models.kubernetes.resource_api import (
         DeviceSelector,
         DeviceSubRequest,
@@ -44,6 +45,16 @@ def missing_labels(cluster: Cluster, i: int) -> Iterator[Fact]:
     required: dict[str, tuple[str, ...]] = {key: (value,) for key, value in spec.node_selector.items()}
     if len(terms := required_terms(cluster, i)) == 1:
         required |= {item.key: item.values for item in terms[0].match_expressions if item.operator == "In"}
+    origins = {
+        rule.key: rule.origin
+        for rule in cluster.snapshot.imposed_rules.get(cluster.pods[i].key, ())
+        if rule.key in required or rule.operator == "Exists"
+    }
+    for key, origin in origins.items():
+        values = required.pop(key, ())
+        present = {node.metadata.labels[key] for node in cluster.nodes if key in node.metadata.labels}
+        if not present or (values and present.isdisjoint(values)):
+            yield fact("imposed-label", label="=".join((key, *values[:1])), origin=origin)
     labels = []
     for key, values in sorted(required.items()):
         present = {node.metadata.labels[key] for node in cluster.nodes if key in node.metadata.labels}
@@ -85,7 +96,7 @@ def unusable_objects(cluster: Cluster, i: int) -> Iterator[Fact]:
     pod, storage, snapshot = cluster.pods[i].pod, storage_of(cluster), cluster.snapshot
     for use in uses_of(cluster).of(i).claims:
         if (claim := storage.claims.get(use.key)) is None:
-            rule = "ephemeral-claim" if use.ephemeral else "absent"
+            rule: FactRule = "ephemeral-claim" if use.ephemeral else "absent"
             yield fact(rule, use.key, type="PersistentVolumeClaim")
         elif claim.metadata.deletion_timestamp:
             yield fact("deleted-claim", use.key, type="PersistentVolumeClaim")

@@ -18,6 +18,7 @@ from ...framework.index.caches import Dependency, cached
 from ...framework.index.shortfalls import format_taint
 from ...framework.rules.composites import gang_of
 from ...framework.rules.groups import TOO_FEW, group_of
+from ...framework.rules.preemptor_priority import is_leaving
 from ...framework.runs.quota_causes import quota_causes
 from ...framework.volumes.claims import IMMEDIATE
 from ...framework.volumes.pod_volumes import uses_of
@@ -55,10 +56,11 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
+    from ...models.fact_rules import FactRule
     from ...models.pending import Fact
 
 # The rule of each filter that depends on other pods, and the special rules that a shortfall's fact marks.
-_CONSTRAINTS: Final = {
+_CONSTRAINTS: Final[dict[str, FactRule]] = {
     names.POD_TOPOLOGY_SPREAD: "spread",
     names.INTER_POD_AFFINITY: "anti-affinity",
     names.NODE_PORTS: "host-port",
@@ -66,7 +68,7 @@ _CONSTRAINTS: Final = {
     names.VOLUME_RESTRICTIONS: "volume-in-use",
     names.QUEUE_QUOTA: "queue-quota",
 }
-_SPECIAL_CONSTRAINTS: Final = {
+_SPECIAL_CONSTRAINTS: Final[dict[tuple[str, str], FactRule]] = {
     (names.POD_TOPOLOGY_SPREAD, "minDomains"): "min-domains",
     (names.INTER_POD_AFFINITY, "selector"): "affinity",
     (names.NODE_VOLUME_LIMITS, "limit"): "volume-limit",
@@ -83,9 +85,7 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     if held := _held(cluster, i):
         return RootCause("held", held)
     if (n := state.nominated.get(i)) is not None:
-        leaving = (cluster.pods[j].key for j in state.pods_on(n) if state.terminating[j])
-        node, priority = cluster.node_names[n], cluster.pods[i].priority
-        return RootCause("terminating", fact("nominated", *leaving, node=node, priority=priority))
+        return RootCause("terminating", _nominated(state, i, n))
     if not cluster.n_nodes:
         return RootCause("nodes", without_nodes(cluster, i))
     framework = framework_for(cluster, i)
@@ -115,6 +115,17 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     if gang_of(cluster, i) is not None or group_of(cluster, i) is not None:
         return RootCause("gang", fact("gang"))
     return RootCause("order", fact("unused"))
+
+
+def _nominated(state: State, i: int, n: int) -> Fact:
+    """Return the pods for which pod i waits on node n, and those of them that will not end by themselves."""
+    cluster = state.cluster
+    node, now = cluster.nodes[n], cluster.snapshot.now
+    awaited = [cluster.pods[j].pod for j in state.pods_on(n) if state.terminating[j]]
+    stuck = [pod.key for pod in awaited if pod.is_terminating and not is_leaving(pod, node, now)]
+    also = [fact("overdue", *stuck, node=node.name)] if stuck else []
+    keys = (pod.key for pod in awaited)
+    return fact("nominated", *keys, also=also, node=node.name, priority=cluster.pods[i].priority)
 
 
 def _held(cluster: Cluster, i: int) -> Fact | None:
@@ -190,7 +201,7 @@ def _confined(cluster: Cluster, i: int, plugin: str) -> RootCause | None:
         return RootCause("pinned", fact("node-name"))
     if plugin != names.NODE_AFFINITY:
         return None
-    rule = "selector-and-volumes-elsewhere" if locations else "selector-elsewhere"
+    rule: FactRule = "selector-and-volumes-elsewhere" if locations else "selector-elsewhere"
     return RootCause("nodes", fact(rule, selector=selector_of(cluster, i)))
 
 
@@ -224,7 +235,7 @@ def _unmatched_selector(cluster: Cluster, i: int, reaching: Bools, selected: Boo
         ]
         return fact("zone-conflict", also=immediate[:1], selector=selector, location=locations[0].selector)
     has_volumes = not reaching.all() and (locations or uses_unbound_claim(cluster, i))
-    rule = "selector-and-volumes" if has_volumes else "selector"
+    rule: FactRule = "selector-and-volumes" if has_volumes else "selector"
     places = [fact("volume-location", location=each.selector) for each in locations[:1] if selected.any()]
     return fact(rule, also=(*places, *missing_labels(cluster, i)), selector=selector)
 
@@ -260,7 +271,7 @@ def _transient_cause(filters: PodFilters, eligible: Bools) -> RootCause | None:
     return RootCause("constraint", fact(rule, scope=scope, also=also, subject=shortfalls[0].what, **values))
 
 
-def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: str) -> list[Fact]:
+def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: FactRule) -> list[Fact]:
     """Return how a pod gets past the one that keeps it off a node by a host port or anti-affinity."""
     pod, holder = cluster.pods[i].pod, cluster.pods[cluster.pod_index[holder_key]].pod
     if pod.metadata.controller and owner_key(pod) == owner_key(holder):
@@ -270,8 +281,7 @@ def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: str) -> list[
         return [fact("other-revision")]
     if rule != "host-port":
         return []
-    taken = fact("service-port" if _SERVICE_PROXY in pod.metadata.labels else "taken-port", holder_key)
-    return [taken] if names_its_node(cluster, i) else [taken, fact("further-node")]
+    return [fact("service-port" if _SERVICE_PROXY in pod.metadata.labels else "taken-port", holder_key)]
 
 
 @cached(Dependency.SNAPSHOT)

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
     """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
-    owners = Owners(inputs.snapshot)
+    owners = inputs.owners
     item = owners.top(inputs.subject.infos[0].pod)
     if not isinstance(item, Deployment | DaemonSet) or not (
         is_built_in(item) and has_automatic_updates(item)
@@ -34,10 +34,14 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
         return
     pods = active_pods(inputs.snapshot, item)
     current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
-    if len(current) == len(pods) or not inputs.subject.keys <= current:
-        return
+    if len(current) < len(pods) and inputs.subject.keys <= current:
+        yield from old_pods_first(item, len(pods))
+
+
+def old_pods_first(item: Deployment | DaemonSet, n_pods: int) -> Iterator[Step]:
+    """Yield the settings that let more and more of a workload's old pods leave before new ones are ready."""
     if isinstance(item, DaemonSet):
-        surges = rollout_limits(item, len(pods))[0]
+        surges = rollout_limits(item, n_pods)[0]
         field, settings = "updateStrategy", [{"maxSurge": 0, "maxUnavailable": 1}] if surges else []
     else:
         replicas = item.spec.replicas
@@ -50,6 +54,7 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
             object=f"{item.kind} {item.key}",
             text=f"{' and '.join(f'{k} {v}' for k, v in setting.items())}, so that old pods leave first",
             units=level,
+            cost=level * step_costs.DEFAULT_COSTS[step_costs.ROLLOUT],
             series=step_costs.ROLLOUT,
             level=level,
             change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),
@@ -60,7 +65,7 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
 def resume_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that resumes each paused Deployment of which the subject has outdated pods."""
     resumed = after_resuming(inputs.snapshot, *(info.pod for info in inputs.subject.infos))
-    for (kind, key), pods in Owners(inputs.snapshot).dependents(resumed.values()).items():
+    for (kind, key), pods in inputs.owners.dependents(resumed.values()).items():
         if kind == "Deployment":
             yield Step(
                 kind=step_costs.ROLLOUT,
@@ -80,7 +85,7 @@ def flavor_steps(inputs: StepInputs) -> Iterator[Step]:
     labels = {key for flavor in flavors for key in flavor.node_labels}
     if not pods:
         return
-    owners = Owners(inputs.snapshot)
+    owners = inputs.owners
     for taint in dict.fromkeys(
         t for flavor in flavors for pod in pods for t in untolerated_taints(flavor, pod)
     ):
