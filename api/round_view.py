@@ -93,7 +93,10 @@ class RoundView:
     nodes : tuple of NodeView
         In input order.
     pending : tuple of PodView
-        The pods to schedule, in queue order: highest priority first, then oldest first.
+        The pods to schedule, highest priority first, then oldest first.
+    queue : tuple of PodView
+        The same pods in greedy's order. It differs only in a simulation, in which each failed attempt moves
+        a pod behind the others of its priority.
     """
 
     def __init__(self, instance: Instance) -> None:
@@ -107,7 +110,9 @@ class RoundView:
         self._pending = frozenset(cluster.pending)
         self._placements: dict[str, str | None] = {}
         self._wake_after: float | None = None
-        self.pending = tuple(self._pods[i] for i in cluster.pending)
+        self.queue = tuple(self._pods[i] for i in cluster.pending)
+        by_age = sorted((-cluster.pods[i].priority, cluster.pods[i].created, i) for i in cluster.pending)
+        self.pending = tuple(self._pods[i] for _, _, i in by_age)
         self.nodes = tuple(self._node(n) for n in range(cluster.n_nodes))
         for n in range(cluster.n_nodes):
             self._refresh(n)

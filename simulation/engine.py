@@ -30,6 +30,7 @@ from ..models.kubernetes.pod import Pod
 from ..models.memory import bulk_allocation
 from .agenda import EARLY, NORMAL
 from .arrivals import ArrivalStreams
+from .attempt_order import AttemptOrder
 from .autoscaler import Autoscaler
 from .claims import ClaimController
 from .controllers import Controllers
@@ -80,6 +81,8 @@ class Simulation:
         self._drains = Drains(self.world, self.disruptions)
         effects = Effects(self.world, self.disruptions, ClaimController(self.world))
         self._scheduler = scheduler(effects)
+        if not (isinstance(self._scheduler, GreedyScheduler) or scenario.delays.optimal_interval):
+            self.world.attempt_order = AttemptOrder(self.world)
         self._autoscaler = (
             Autoscaler(self.world, scenario.autoscaler) if scenario.autoscaler is not None else None
         )
@@ -110,7 +113,6 @@ class Simulation:
         world, duration = self.world, self.scenario.duration
         end = duration + self.scenario.overtime
         clock, agenda, queue = world.clock, world.agenda, world.queue
-        wake = self._scheduler.wake
         while True:
             # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
             periodic = next_work(queue)  # (time, name), or None
@@ -128,7 +130,7 @@ class Simulation:
                 periodic = next_work(queue)
             agenda.run_due()
             world.horizon = self._horizon(end)
-            wake()
+            self._wake()
             if progress is not None and self.events % _EVENTS_PER_REPORT == 0:
                 progress(min(clock.now, duration) / SECOND)
         if not (world.jobs.n_placed or world.jobs.n_queued):
@@ -163,6 +165,12 @@ class Simulation:
         for event in self.scenario.events:
             world.agenda.at(event.at, self._apply_action, NORMAL, event.action)
         world.agenda.run_due()
+        self._wake()
+
+    def _wake(self) -> None:
+        """Let the components react to the changes of this instant."""
+        if self.world.attempt_order is not None:
+            self.world.attempt_order.follow()
         self._scheduler.wake()
 
     # -- the scenario's events ------------------------------------------------------------

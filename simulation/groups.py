@@ -150,12 +150,13 @@ class GroupScheduler:
         return [item] if self.name(item.pod) is None else [item, *self._world.queue.pull_group(item)]
 
     def snapshot(self) -> Snapshot:
-        """Return a snapshot of the cluster, with the current status of its budgets."""
+        """Return a snapshot of the cluster, with the current status of its budgets and the queue's order."""
         world = self._world
         budgets = tuple(self._disruptions.budget(item.key) for item in world.objects.all(PodDisruptionBudget))
-        return snapshot_of_store(
+        snapshot = snapshot_of_store(
             world.objects, world.scenario.snapshot, world.now, pod_disruption_budgets=budgets
         )
+        return snapshot if world.attempt_order is None else world.attempt_order.with_positions(snapshot)
 
     def decide(self, item: QueuedPod) -> GroupDecision | None:
         """Run a cycle of a popped pod's group; None if the pod is to be tried alone.

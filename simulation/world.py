@@ -30,6 +30,7 @@ from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, is_built_i
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
+from .attempt_order import AttemptOrder
 from .index_updater import IndexUpdater, PodChange
 from .job_ledger import JobLedger
 from .listeners import GONE, ON_NODE, WAITING, Listeners
@@ -55,6 +56,8 @@ class World:
         Unless something changes, the run does not end before this time.
     objects : ObjectStore
     queue : SchedulingQueue
+    attempt_order : AttemptOrder or None
+        Set for a scheduler that plans a round after each change.
     index : IndexUpdater
         The scheduler's index of the cluster.
     record : Record
@@ -86,6 +89,7 @@ class World:
             version=scenario.snapshot.kube_version,
             start=scenario.snapshot.now,
         )
+        self.attempt_order: AttemptOrder | None = None
         self.index = IndexUpdater(self.objects, scenario.snapshot, lambda: self.now)
         self.record = Record(self.clock)
         self.listeners = Listeners()

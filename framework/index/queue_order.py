@@ -5,9 +5,14 @@ Source: kube-scheduler 1.34.1 plugins/queuesort.
 
 from datetime import datetime
 
+from ...models.kubernetes.annotations import QUEUE_POSITION
 from .podinfo import PodInfo
 
 
-def queue_key(info: PodInfo) -> tuple[int, datetime]:
-    """Return the queue's sort key: highest priority, then earliest creation; ties keep their order."""
-    return (-info.priority, info.created)
+def queue_key(info: PodInfo) -> tuple[int, int, datetime]:
+    """Return the queue's sort key: highest priority, then earliest creation; ties keep their order.
+
+    A simulation knows how earlier attempts have reordered the queue, which takes precedence over creation.
+    """
+    position = info.pod.metadata.annotations.get(QUEUE_POSITION)
+    return (-info.priority, int(position[:18]) if position and position.isdecimal() else 0, info.created)

@@ -37,6 +37,7 @@ from ...models.kubernetes.annotations import (
     MIRROR,
     NAMESPACE_NODE_SELECTOR,
     PROJECT_NODE_SELECTOR,
+    QUEUE_POSITION,
     RESTARTED_AT,
     REVISION,
     RUNS_FOR,
@@ -453,6 +454,14 @@ class StringRewriter:
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)
-        if key in (REVISION, COMPLETION_INDEX, INDEX_FAILURES, DELETION_COST, RUNS_FOR, *GANG_COUNTS):
+        if key in (
+            REVISION,
+            COMPLETION_INDEX,
+            INDEX_FAILURES,
+            DELETION_COST,
+            RUNS_FOR,
+            QUEUE_POSITION,
+            *GANG_COUNTS,
+        ):
             return text if int64(text) is not None else ""
         return ""

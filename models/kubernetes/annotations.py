@@ -31,6 +31,8 @@ DEFAULT_TOLERATIONS: Final = "scheduler.alpha.kubernetes.io/defaultTolerations"
 ARGO_NODE_NAME: Final = "workflows.argoproj.io/node-name"
 RUNS_FOR: Final = "simulate.kubestow/runs-for-ns"
 """How long a pod of a simulation runs once it has started, until it succeeds (nanoseconds)."""
+QUEUE_POSITION: Final = "simulate.kubestow/queue-position"
+"""In a simulated round, the position of a pending pod or its group in kube-scheduler's queue."""
 
 NON_PREEMPTIBLE: Final = "kubestow/non-preemptible"
 """Set when reading a pod that its gang scheduler never preempts."""
@@ -120,6 +122,7 @@ READ_ANNOTATIONS: Final = frozenset(
         VPA_UPDATES,
         # Others
         RUNS_FOR,
+        QUEUE_POSITION,
         NAMESPACE_NODE_SELECTOR,
         PROJECT_NODE_SELECTOR,
         DEFAULT_TOLERATIONS,

@@ -1,11 +1,13 @@
 """Schedulers react equally fast, plan only after a change, and are ranked by a named measure."""
 
 import json
+import random
 import subprocess
 import sys
 
 import pytest
-from support.builders.scenarios import summary_of, template, write_scenario
+from support.builders.scenarios import summary_of, write_scenario
+from support.sweeps import seeds
 
 import kubestow as ks
 
@@ -17,7 +19,7 @@ import kubestow as ks
 
 def first_fit(snapshot):
     view = ks.RoundView(snapshot)
-    for pod in view.pending:
+    for pod in view.queue:
         if nodes := view.feasible(pod):
             view.bind(pod, nodes[0])
     return view.placements
@@ -87,14 +89,38 @@ def test_greedy_as_a_function_gives_each_job_the_times_of_greedy(tmp_path):
     assert own == greedy
 
 
+@pytest.mark.parametrize("seed", seeds(2, 24))
+def test_greedy_as_a_function_ties_with_greedy_after_long_waits(tmp_path, seed):
+    rng = random.Random(seed)
+    rows = [
+        f"{rng.uniform(0, 900):.2f},{rng.uniform(200, 9000):.2f},{rng.randint(2, 4)},{rng.choice([1, 1, 2])},a"
+        for _ in range(10)
+    ]
+    path = trace(tmp_path, *rows, nodes=2, scheduler={"cycle": ["1ms", "0s"][seed % 2]})
+    greedy, own = (ks.simulate(path, scheduler=each).jobs()["startSeconds"] for each in ("greedy", ks.greedy))
+    assert list(own) == list(greedy)
+
+
+# When the first job ends, the flush has moved the second behind the third.
+OVERTAKING = ("0,400,4,1,a", "10,50,4,1,a", "200,90,4,1,a")
+
+
+@pytest.mark.parametrize("scheduler, order", [("greedy", [0, 2, 1]), (first_in_first_out, [0, 1, 2])])
+def test_pending_stays_oldest_first_when_the_queue_does_not(tmp_path, scheduler, order):
+    jobs = ks.simulate(trace(tmp_path, *OVERTAKING), scheduler=scheduler).jobs()
+    assert list(jobs["startSeconds"].argsort()) == order
+
+
 def test_a_scheduler_ties_with_itself_through_every_interface(tmp_path):
-    kinds = [{"runsFor": "1m", "pod": template("job", "1")}]
-    event = {"at": 0, "arrivals": {"for": "4m", "rate": 0.012, "pods": kinds}}
-    write_scenario(tmp_path, event, cpu="64", duration="30m", scheduler={}, pace={})
-    script = "import json, sys; print('pod,node'); " + (
-        "[print(o['metadata']['name'] + ',n-0') for o in json.load(sys.stdin)['items'] "
-        "if o['kind'] == 'Pod' and not o['spec'].get('nodeName')]"
-    )
+    trace(tmp_path, *OVERTAKING, jitter="5s")
+    script = """
+import json, sys
+pods = [item for item in json.load(sys.stdin)["items"] if item["kind"] == "Pod"]
+print("pod,node")
+if not any(pod["spec"].get("nodeName") for pod in pods):
+    first = min(pods, key=lambda pod: int(pod["metadata"]["annotations"]["simulate.kubestow/queue-position"]))
+    print(first["metadata"]["name"] + ",n-0")
+"""
     schedulers = [
         "optimal",
         {"name": "mapping", "python": "policies:first_fit"},
