@@ -189,6 +189,7 @@ def _jobs(
     jobs: list[TimedJob] = []
     too_large: list[str] = []
     n_pods = n_split = 0
+    has_rejected = False
     for position in filter(rows.is_valid, range(len(rows))):
         shape, topology_key = pods.shape(position), pods.topology_keys[position] or options.topology_key
         pod, size, shortage = fitted(shape, topology_key)
@@ -206,8 +207,9 @@ def _jobs(
                     f"exceeds the limit of {MAX_PODS} pods; select fewer jobs with window, where or rows"
                 )
                 raise rows.error("", message, position)
-        if not (options.skips or rows.is_valid(position)):
-            break
+        has_rejected |= not rows.is_valid(position)
+        if jobs and has_rejected and not options.skips:
+            break  # an error follows, and skipping rows is known to be a remedy
     if n_split:
         rows.notes.append(f"jobs that are split into more pods: {n_split:,}")
     if too_large:
@@ -237,7 +239,7 @@ def _report_problems(rows: Rows, *, has_jobs: bool, skips: bool) -> None:
         number = min(rows.problems)
         column, message = rows.problems[number]
         if not skips:
-            remedy = "skipInvalid: true leaves out such rows"
+            remedy = "skipInvalid: true leaves out such rows" if has_jobs else "the table has no valid row"
             raise InputError(rows.table.file, f"row {number}", column, f"{message}; {remedy}")
         example = ": ".join(filter(None, (f"row {number}", column, message)))
         rows.notes.append(f"rows skipped: {len(rows.problems)}, such as {example}")

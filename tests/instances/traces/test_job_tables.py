@@ -190,3 +190,12 @@ def test_new_requests_do_not_rebuild_the_index(tmp_path):
     scenario = load(tmp_path, "arrival,duration,cpu\n" + "".join(f"{9 * k},1,{k}m\n" for k in range(1, 30)))
     simulation = Simulation(scenario)
     assert (len(simulation.run().waits), simulation.world.index.rebuilds) == (29, 1)
+
+
+@pytest.mark.parametrize("invalid", ["soon,5,1", "0,long,1", "0,5,many", "0,5,99", "0,-5,1"])
+def test_skip_invalid_is_suggested_only_if_a_row_would_remain(tmp_path, invalid):
+    text = f"arrival,duration,cpu\n{invalid}\n{invalid}\n"
+    with pytest.raises(InputError, match=r"row 2.*; the table has no valid row$"):
+        load(tmp_path, text)
+    with pytest.raises(InputError, match=r"row 2.*; skipInvalid: true leaves out such rows$"):
+        load(tmp_path, text + "0,5,1\n")
