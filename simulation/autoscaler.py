@@ -304,6 +304,7 @@ class Autoscaler:
         if group.sold_out:
             world.agenda.after(group.settings.stockout_delay, lambda: self._on_stockout(group, nodes))
         else:
+            world.jobs.expect_change(group.settings.provisioning)
             for node in nodes:
                 world.agenda.after(group.settings.provisioning, partial(self._on_node_ready, group, node))
 

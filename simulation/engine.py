@@ -43,12 +43,11 @@ from .job_runner import JobRunner
 from .kubelet import Kubelet
 from .pod_groups import PodGroups
 from .record import Record
+from .run_length import RunLength
 from .tier_samples import TierSamples
 from .world import World
 
 _EVENTS_PER_REPORT = 256
-_STALLED_AFTER = 3600 * SECOND
-"""In overtime, pending jobs are given up once nothing has run or changed for this long."""
 
 
 class Scheduler(Protocol):
@@ -111,7 +110,8 @@ class Simulation:
         """Run the event loop until the scenario ends."""
         self._begin()
         world, duration = self.world, self.scenario.duration
-        end = duration + self.scenario.overtime
+        length = RunLength(world)
+        length.update()
         clock, agenda, queue = world.clock, world.agenda, world.queue
         while True:
             # Advance to the agenda's next callback or the queue's next periodic work, whichever is earlier.
@@ -119,7 +119,7 @@ class Simulation:
             time = agenda.next_time
             if periodic is not None and (time is None or periodic[0] < time):
                 time = periodic[0]
-            if time is None or time > end or (time > max(duration, clock.now) and self._has_settled()):
+            if time is None or length.ends_before(time):
                 break
             if time > clock.now:
                 self.tier_samples.take_before(time)
@@ -129,29 +129,14 @@ class Simulation:
                 do(queue, periodic[1])
                 periodic = next_work(queue)
             agenda.run_due()
-            world.horizon = self._horizon(end)
+            length.update()
             self._wake()
             if progress is not None and self.events % _EVENTS_PER_REPORT == 0:
                 progress(min(clock.now, duration) / SECOND)
-        if not (world.jobs.n_placed or world.jobs.n_queued):
-            end = max(duration, clock.now)
+        end = length.finish()
         self.tier_samples.take_before(end + 1)
         clock.now = end
         return self.record
-
-    def _horizon(self, end: int) -> int:
-        """Return a time before which the run does not end unless something changes."""
-        jobs = self.world.jobs
-        if jobs.n_placed:
-            return end + 1
-        stalled = jobs.last_change + _STALLED_AFTER if jobs.n_queued else 0
-        return min(end, max(self.scenario.duration, stalled)) + 1
-
-    def _has_settled(self) -> bool:
-        """Whether more time would let no more jobs end."""
-        jobs = self.world.jobs
-        is_stalled = self.world.clock.now - jobs.last_change > _STALLED_AFTER
-        return not jobs.n_placed and (is_stalled or not jobs.n_queued)
 
     def _begin(self) -> None:
         world = self.world

@@ -93,7 +93,7 @@ class JobLedger:
     n_placed : int
         The placed jobs that will end by themselves.
     last_change : int
-        When a pod was last created, bound or stopped.
+        When a pod was last created, bound or stopped, or when a policy's timer expires.
     """
 
     def __init__(self, clock: VirtualClock, usage: Usage, nodes: Container[str], warm_up: int) -> None:
@@ -104,6 +104,7 @@ class JobLedger:
         self.records: list[JobRecord] = []
         self.n_placed = 0
         self.last_change = 0
+        self._expected_change = 0
         self._queued: set[JobRecord] = set()
         self._job_of: dict[str, JobRecord] = {}  # by the uid of a pending or running pod
         self._expected: dict[str, JobRecord] = {}  # by the key of a pod that is about to be created
@@ -114,6 +115,15 @@ class JobLedger:
     def n_queued(self) -> int:
         """The number of jobs that have a pending pod."""
         return len(self._queued)
+
+    @property
+    def busy_until(self) -> int:
+        """The time of the last change, or of a later one that is expected."""
+        return max(self.last_change, self._expected_change)
+
+    def expect_change(self, delay: int) -> None:
+        """Record that pending jobs may be able to start after a delay."""
+        self._expected_change = max(self._expected_change, self._clock.now + delay)
 
     def arrive(
         self, name: str, pod: Pod, size: int, duration: int | None, *, resumes: bool = False

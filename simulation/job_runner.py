@@ -93,6 +93,7 @@ class JobRunner:
             agenda.after(0, self._disruptions.delete, NORMAL, pod)
         if record.ended is None and on_eviction != "drop":
             self._world.jobs.enqueue(record)
+            self._world.jobs.expect_change(self._world.delays.resubmit)
             agenda.after(
                 self._world.delays.resubmit,
                 self._create,

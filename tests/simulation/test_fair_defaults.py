@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 import pytest
-from support.builders.scenarios import summary_of, write_scenario
+from support.builders.scenarios import summary_of, table, write_scenario
 from support.sweeps import seeds
 
 import kubestow as ks
@@ -151,7 +151,8 @@ def test_a_longer_wait_causes_no_more_rounds(tmp_path, scheduler, settings):
     assert rounds[1]["jobs"]["completed"] == 3
 
 
-def test_a_policy_is_woken_when_it_asks(tmp_path):
+@pytest.mark.parametrize("run_time", [10, 2500, 9000])
+def test_a_policy_is_woken_when_it_asks(tmp_path, run_time):
     calls = []
 
     def after_two_hours(snapshot):
@@ -164,9 +165,34 @@ def test_a_policy_is_woken_when_it_asks(tmp_path):
             view.bind(pod, view.nodes[0])
         return view.placements
 
-    jobs = ks.simulate(trace(tmp_path, "0,9000,1,1,a"), scheduler=after_two_hours).jobs()
+    jobs = ks.simulate(trace(tmp_path, f"0,{run_time},1,1,a"), scheduler=after_two_hours).jobs()
+    assert list(jobs["endSeconds"]) == [7201 + run_time]
     assert list(jobs["startSeconds"]) == [7200]
     assert calls == [0.001, 7200]
+
+
+@pytest.mark.parametrize("seconds", [600, 1e15])
+def test_a_policy_that_only_sets_timers_is_stopped_with_a_note(tmp_path, monkeypatch, seconds):
+    def never(snapshot):
+        view = ks.RoundView(snapshot)
+        view.wake_after(seconds)
+        return view.placements
+
+    monkeypatch.setattr("kubestow.simulation.run_length._MAX_EXTENSIONS", 3)
+    result = ks.simulate(trace(tmp_path, "0,10,1,1,a"), scheduler=never)
+    assert "set duration to run it longer" in json.dumps(result.to_dict())
+
+
+def test_a_run_without_a_duration_waits_for_an_ordered_node(tmp_path):
+    group = {"name": "new", "template": {"allocatable": {"cpu": "8"}}, "provisioning": "2h"}
+    event = table(tmp_path, "arrival,duration,cpu\n0,10,8")
+    path = write_scenario(tmp_path, event, autoscaler={"groups": [group]})
+    assert summary_of(path)["jobs"]["completed"] == 1
+
+
+def test_a_run_without_a_duration_waits_for_a_resubmission(tmp_path):
+    event = table(tmp_path, "arrival,duration,cpu,priority\n0,10,4,0\n5,10,4,9")
+    assert summary_of(write_scenario(tmp_path, event, pace={"resubmit": "2h"}))["jobs"]["completed"] == 2
 
 
 @pytest.mark.parametrize("seconds", [0, -1, float("nan"), float("inf"), "5s", True])
