@@ -4,6 +4,9 @@ Every scan considers the pods whose PodScheduled is False, except those that fit
 arrive. Each node group is then simulated, filling new nodes one after another, and one group that helps is
 scaled up. The pods of that order get NodeProvisioningInProgress=True; pods that no group helps get False.
 
+After a scan without effect, the next ones are skipped until the cluster changes, a backoff ends, or a node
+has been empty for long enough.
+
 Estimates use a *trial* cluster and state: copies of the scheduler's, extended by nodes that do not exist yet.
 Pods are given by their index there. Times are in nanoseconds.
 
@@ -131,6 +134,8 @@ class Autoscaler:
         self._random = random.Random(derived_seed(world.scenario.seed, "expander", settings.seed))
         snapshot = world.scenario.snapshot
         self._node_pods = NewNodePodFactory(snapshot, snapshot)
+        self._scan_times: set[int] = set()  # those on the agenda
+        self._seen_version = -1  # of the world, when the last scan began
         self._groups = {
             group.name: _NodeGroupState(
                 settings=group,
@@ -148,7 +153,20 @@ class Autoscaler:
             for node in group.create_nodes(group.settings.min_size):
                 group.ready[node.name] = None
                 self._add_node(node)
-        self._world.agenda.after(self._settings.scan, self._scan, EARLY)
+        self._schedule_scan()
+
+    def wake(self) -> None:
+        """Schedule the next scan if the cluster has changed."""
+        if self._world.version != self._seen_version:
+            self._schedule_scan()
+
+    def _schedule_scan(self, earliest: int = 0) -> None:
+        """Schedule the first future scan that is not before a time."""
+        interval = self._settings.scan
+        time = -(-max(earliest, self._world.clock.now + 1) // interval) * interval
+        if time not in self._scan_times:
+            self._scan_times.add(time)
+            self._world.agenda.at(time, self._scan, EARLY)
 
     def _static_pods(self, node: Node) -> Iterator[Pod]:
         return self._node_pods.static(node, self._groups[node.metadata.labels[GROUP_LABEL]].factory.peers)
@@ -165,10 +183,17 @@ class Autoscaler:
     # -- one scan ------------------------------------------------------------
 
     def _scan(self) -> None:
-        self._world.agenda.after(self._settings.scan, self._scan, EARLY)
+        world = self._world
+        self._scan_times.remove(world.clock.now)
+        self._seen_version = world.version
         pending = self._unschedulable_pods()
         if pending:
             self._scale_up(pending)
+        # A scan misses the pods in flight, and the trials do not show whether users' plugins read the time.
+        if world.queue.in_flight or any(
+            world.index.has_custom_plugins or world.index.shapes.awaits_fallback(pod) for pod in pending
+        ):
+            self._schedule_scan()
         if self._settings.unneeded:
             self._scale_down()
 
@@ -293,6 +318,7 @@ class Autoscaler:
     def _order(self, option: _ScaleUpOption) -> None:
         """Order an option's nodes. They join after the provisioning time, unless the group is sold out."""
         world, group = self._world, option.group
+        self._schedule_scan()
         nodes = group.create_nodes(option.nodes)
         group.ordered.update((node.name, node) for node in nodes)
         world.record.write(
@@ -313,6 +339,8 @@ class Autoscaler:
         for node in nodes:
             group.ordered.pop(node.name, None)
         group.backoff_end = self._world.clock.now + group.next_backoff
+        self._schedule_scan()
+        self._schedule_scan(group.backoff_end)
         group.next_backoff = min(group.next_backoff * 2, self._settings.longest_backoff)
         self._world.record.write("StockOut", group=group.settings.name, until=group.backoff_end / 1e9)
 
@@ -332,6 +360,7 @@ class Autoscaler:
                 node = world.node(name)
                 if node is None:
                     del group.ready[name]
+                    self._schedule_scan()  # the group may grow again
                     continue
                 node_pods = world.objects.pods_on(name).values()
                 is_empty = not any(keeps_node_in_use(pod, world.owners.kinds) for pod in node_pods)
@@ -339,10 +368,9 @@ class Autoscaler:
                     group.empty_since.pop(name, None)
                     continue
                 since = group.empty_since.setdefault(name, world.clock.now)
-                if (
-                    world.clock.now - since >= self._settings.unneeded
-                    and group.size > group.settings.min_size
-                ):
+                if world.clock.now - since < self._settings.unneeded:
+                    self._schedule_scan(since + self._settings.unneeded)
+                elif group.size > group.settings.min_size:
                     del group.ready[name], group.empty_since[name]
                     world.record.write("ScaleDown", group=group.settings.name, node=name)
                     world.change(node, None)

@@ -154,6 +154,8 @@ class Simulation:
 
     def _wake(self) -> None:
         """Let the components react to the changes of this instant."""
+        if self._autoscaler is not None:
+            self._autoscaler.wake()
         if self.world.attempt_order is not None:
             self.world.attempt_order.follow()
         self._scheduler.wake()

@@ -37,6 +37,7 @@ from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ..models.kubernetes.workload_kinds import BUILT_IN_KINDS
 from ..models.lifecycle.owners import with_metadata, with_spec, with_status
 from ..models.snapshot import Snapshot
+from .clock_reads import was_clock_read, watching_the_clock
 from .live_cluster import LiveCluster, LiveState
 from .shapes import Shapes
 from .slots import ShapeSlots, Slot, Slots
@@ -106,6 +107,7 @@ class IndexUpdater:
         self.has_custom_plugins = has_unlisted_plugin()
         self._class_numbers: dict[Hashable, int] = {}
         self._first_class_number = 0
+        self._refreshed_at: datetime | None = None
         self._other_objects_changed = False
         self._stale = True
         self._start_times_changed = False
@@ -131,9 +133,15 @@ class IndexUpdater:
             self._rebuild()
         assert self._cluster is not None
         assert self._state is not None
-        if self.has_custom_plugins and (has_changes or self._cluster.snapshot.now != self._now()):
+        if self.has_custom_plugins and (has_changes or self._refreshed_at != self._now()):
+            self.revision += has_changes or self.plugins_read_clock
             self._refresh_custom_plugins(self._cluster, self._state, nodes_changed=nodes_changed)
         return self._cluster, self._state
+
+    @property
+    def plugins_read_clock(self) -> bool:
+        """Whether users' plugins may have read the time since it, or the cluster, last changed."""
+        return self.has_custom_plugins and (self._cluster is None or was_clock_read(self._cluster.snapshot))
 
     def reserves_claims(self, pod: Pod) -> bool:
         """Whether a pod's scheduler records that the pod uses its resource claims."""
@@ -227,13 +235,13 @@ class IndexUpdater:
         snapshot = snapshot_of_store(self._objects, self._base, self._now(), pod_disruption_budgets=budgets)
         slots = self._slots.by_pod
         cluster.refresh(
-            snapshot,
+            watching_the_clock(snapshot),
             lambda: ((slot.index for slot in slots.values()), state.node_of),
             nodes_changed=nodes_changed,
         )
         state.forget_counts()
         self._other_objects_changed = False
-        self.revision += 1
+        self._refreshed_at = snapshot.now
 
     def _update_nodes(self) -> None:
         """Apply the recorded node changes in place, or mark the index stale if that is impossible."""

@@ -50,8 +50,9 @@ class Retries:
         self._world = world = effects.world
         self._disruptions = effects.disruptions
         self._repeater = Repeater(world.queue, self, world.delays.cycle)
-        # Users' plugins may read anything, including the time.
+        # Users' plugins may read any field, so no two pods are equivalent, and counting proves nothing.
         self._is_opaque = bool(world.index.has_custom_plugins or CUSTOM_HINTS or CUSTOM_PLACEMENT_PLUGINS)
+        self._hints_read_clock = bool(CUSTOM_HINTS) and world.queue.has_time_hints
         self._rejections: WeakValueDictionary[Hashable, Rejection] = WeakValueDictionary()
         self._state_key: tuple[object, ...] = (None,)
         self._state_number = 0
@@ -70,12 +71,16 @@ class Retries:
         rejection = Rejection(
             (plugins,), False, tries_preemption, is_guarded(message), failures, dict.fromkeys(plugins, 1), {}
         )
+        if self._is_opaque:
+            return self._confirmed(rejection, [item], item.uid)
         rejection.demand = shortages.demand(cluster, state, self._world.index.index_of(item.key))
         return self._confirmed(rejection, [item], self._world.index.shape_of(item.key))
 
     def of_group(self, decision: GroupDecision) -> Attempt | None:
         """Describe a group's cycle as `of_pod` does."""
         members, index = decision.members, self._world.index
+        if self._is_opaque:  # the cycle has run on an index of its own, whose clock is not watched
+            return None
         if decision.victims or len(members) != len(decision.items) or not decision.awaited:
             return None
         for member in members:
@@ -103,6 +108,7 @@ class Retries:
             and len(group.members) == len(items)
             and not index.has_groups
             and not group.parent
+            and not index.shapes.may_fall_back(items[0].pod)
         ):
             identity = (
                 *shapes,
@@ -128,17 +134,24 @@ class Retries:
         return self._confirmed(rejection, items, (identity, decision.condition.message))
 
     def _may_repeat(self, pod: Pod) -> bool:
-        has_timeout = self._world.index.shapes.may_fall_back(pod)
-        return not (self._is_opaque or has_timeout or pod.status.nominated_node_name or pod.is_terminating)
+        index = self._world.index
+        depends_on_time = (
+            self._hints_read_clock or index.plugins_read_clock or index.shapes.awaits_fallback(pod)
+        )
+        return not (depends_on_time or pod.status.nominated_node_name or pod.is_terminating)
 
     def _confirmed(self, new: Rejection, items: Sequence[QueuedPod], identity: Hashable) -> Attempt:
         """Confirm the rejection that equivalent units have, if it is the same as that of a new cycle."""
         world = self._world
         cluster, _, _ = self._refresh()
         # A new message changes the pod, which makes its controller, its budgets and some hints act.
-        is_read = bool(budgets(cluster)) or any(
-            item.pod.metadata.owner_references or world.queue.heeds_own_status(item, plugins)
-            for item, plugins in zip(items, new.rejectors, strict=True)
+        is_read = (
+            self._is_opaque
+            or bool(budgets(cluster))
+            or any(
+                item.pod.metadata.owner_references or world.queue.heeds_own_status(item, plugins)
+                for item, plugins in zip(items, new.rejectors, strict=True)
+            )
         )
         key = identity, new.rejectors, new.tries_preemption, new.n_guarded, new.failures if is_read else None
         rejection = self._rejections.setdefault(key, new)

@@ -11,14 +11,14 @@ A hard spread constraint *falls back*, and becomes soft, when its fallback crite
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Final, cast
 
 from ..framework.definitions import names
-from ..framework.index.fallback import criteria_held, falls_back, may_fall_back
+from ..framework.index.fallback import criteria_held, falls_back, may_fall_back, preemption_failed
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Mapping
-    from datetime import datetime
 
     from ..framework.definitions.profile import Profile
     from ..models.kubernetes.config import PodTopologySpreadArgs
@@ -139,6 +139,13 @@ class Shapes:
     def may_fall_back(self, pod: Pod) -> bool:
         """Whether any constraint of a pod may fall back, which depends on the time of each attempt."""
         return self._cached_spec(pod).may_fall_back
+
+    def awaits_fallback(self, pod: Pod) -> bool:
+        """Whether a failed attempt, or time alone, may change the fallback criteria that a pod meets."""
+        if not self.may_fall_back(pod):
+            return False
+        args, never = self._spread_args[pod.spec.scheduler_name], datetime.max.replace(tzinfo=UTC)
+        return not preemption_failed(pod) or self.criteria_met(pod) != criteria_held(pod, args, never)
 
     def fallback_keys(self, pod: Pod, *, by_default: bool) -> list[str]:
         """Return the topology keys of a waiting pod's constraints that have fallen back now.

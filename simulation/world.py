@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
@@ -30,13 +30,15 @@ from ..models.lifecycle.owners import OWNER_MODELS, Owners, PodOwner, is_built_i
 from ..models.lifecycle.pod_factory import PodFactory
 from .admission import Admission
 from .agenda import Agenda
-from .attempt_order import AttemptOrder
 from .index_updater import IndexUpdater, PodChange
 from .job_ledger import JobLedger
 from .listeners import GONE, ON_NODE, WAITING, Listeners
 from .record import Record
 from .snapshots import objects_of
 from .usage import Usage
+
+if TYPE_CHECKING:
+    from .attempt_order import AttemptOrder
 
 _MAX_BOUND_SPECS: Final = 2**14
 

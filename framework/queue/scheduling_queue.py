@@ -137,7 +137,7 @@ class SchedulingQueue:
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
         gangs = Gangs(objects, gates, profiles, RELEASES[version].workload_cycle)
         self._evaluator = HintEvaluator(hints, self.counts, gangs.is_incomplete)
-        self._has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
+        self.has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
         self.trees = gangs.trees
         self._pre_enqueue = PreEnqueue(profiles, objects, gates, self.preempting, gangs)
         self._in_flight = InFlight()
@@ -504,7 +504,7 @@ class SchedulingQueue:
     def next_time(self) -> int | None:
         """Return the next multiple of 30 seconds, or None if time events can affect no pod."""
         waiting = self._transitions.unschedulable
-        if not self._has_time_hints or (len(waiting) == waiting.n_gated and not len(self.backlog.waiting)):
+        if not self.has_time_hints or (len(waiting) == waiting.n_gated and not len(self.backlog.waiting)):
             return None
         return (self.clock.now // TIME_EVENTS_EVERY + 1) * TIME_EVENTS_EVERY
 

@@ -454,14 +454,7 @@ class StringRewriter:
             return text if text in ("true", "false") else ""
         if key == MIGRATED_PLUGINS:
             return ",".join(name for name in text.split(",") if name in public.PROVISIONERS)
-        if key in (
-            REVISION,
-            COMPLETION_INDEX,
-            INDEX_FAILURES,
-            DELETION_COST,
-            RUNS_FOR,
-            QUEUE_POSITION,
-            *GANG_COUNTS,
-        ):
+        simulated = RUNS_FOR, QUEUE_POSITION
+        if key in (REVISION, COMPLETION_INDEX, INDEX_FAILURES, DELETION_COST, *simulated, *GANG_COUNTS):
             return text if int64(text) is not None else ""
         return ""

@@ -93,7 +93,7 @@ def test_greedy_as_a_function_gives_each_job_the_times_of_greedy(tmp_path):
 def test_greedy_as_a_function_ties_with_greedy_after_long_waits(tmp_path, seed):
     rng = random.Random(seed)
     rows = [
-        f"{rng.uniform(0, 900):.2f},{rng.uniform(200, 9000):.2f},{rng.randint(2, 4)},{rng.choice([1, 1, 2])},a"
+        f"{rng.uniform(0, 900):.2f},{rng.uniform(200, 9000):.2f},{rng.randint(2, 4)},{rng.randint(1, 2)},a"
         for _ in range(10)
     ]
     path = trace(tmp_path, *rows, nodes=2, scheduler={"cycle": ["1ms", "0s"][seed % 2]})
@@ -222,7 +222,9 @@ def test_the_headline_names_its_measure_and_follows_the_tier(tmp_path):
     file = study(tmp_path, {"scenario": "s.yaml"}, {"name": "own", "python": "policies:shortest_first"})
     default = " ".join(report(tmp_path, file).split())
     assert "own against greedy wins 0, ties 0 and loses 1 (p = 1.000) by evicted;" in default
-    selected = " ".join(report(tmp_path, file, "--tier", "completionMeanSeconds").split())
+    selected = " ".join(
+        kubestow("study-report", tmp_path / "results", "--tier", "completionMeanSeconds").split()
+    )
     assert "own against greedy wins 1, ties 0 and loses 0 (p = 1.000) by completionMeanSeconds;" in selected
 
 

@@ -1,18 +1,23 @@
 """Skipping cycles, and running them on the live index, changes no binding, time, count or log entry."""
 
 import random
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 
+import numpy as np
 import pytest
 from support.builders.scenarios import pod, template, write_scenario
 from support.sweeps import seeds
 
+import kubestow as ks
+from kubestow.framework.plugins.base import StaticFilter
 from kubestow.framework.queue.pre_enqueue import PreEnqueue
 from kubestow.framework.queue.scheduling_queue import SchedulingQueue
 from kubestow.instances.scenarios.loader import load_scenario
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.simulation import greedy, groups
+from kubestow.simulation.autoscaler import Autoscaler
 from kubestow.simulation.engine import Simulation
 from kubestow.simulation.summary import summary
 
@@ -32,6 +37,7 @@ def random_template(rng, name, has_rules=True):
         "topologyKey": "rack",
         "whenUnsatisfiable": "DoNotSchedule",
         "labelSelector": selector,
+        "fallbackCriteria": {"k0": ["PreemptionFailed"], "k1": ["NodeProvisioningFailed"]}.get(name, []),
     }
     apart = {
         "requiredDuringSchedulingIgnoredDuringExecution": [{"topologyKey": HOST, "labelSelector": selector}]
@@ -50,7 +56,7 @@ def random_template(rng, name, has_rules=True):
     return result
 
 
-def random_scenario(folder, seed):
+def random_scenario(folder, seed, **fields):
     """Return an overloaded cluster. Slow cycles let events, ticks and flushes fall into attempts."""
     rng = random.Random(seed)
     run_times = rng.choice([[20, 60, 400], [60, 3000]])
@@ -108,6 +114,7 @@ def random_scenario(folder, seed):
             "scheduler": scheduler,
             "duration": duration,
             "seed": seed,
+            **fields,
         },
         pace={"start": 1, "stop": 0 if has_gangs else rng.choice([0, 5])},
     )
@@ -192,3 +199,75 @@ def test_retries_in_a_full_cluster_run_no_cycle(tmp_path, monkeypatch):
     monkeypatch.setattr(greedy, "find_node", lambda *arguments: cycles.append(1) or find_node(*arguments))
     assert Simulation(load_scenario(path)).run().wasted == 10 * 20
     assert len(cycles) == 20 + 1
+
+
+class NotSecond(StaticFilter):
+    name = "NotSecond"
+
+    def verdicts(self, i):
+        return np.full(self.cluster.n_nodes, self.rejects(i), np.uint8)
+
+    def rejects(self, i):
+        return self.cluster.pods[i].key.endswith("-1")
+
+    def explain(self, i, n, verdict):
+        return ("node(s) refused the pod",)
+
+
+class NotInFirstHour(NotSecond):
+    def rejects(self, i):
+        return self.cluster.snapshot.now.hour < 1
+
+
+def autoscaler(**group):
+    return {"groups": [{"name": "new", "template": {"allocatable": {"cpu": "3"}}, "max": 2, **group}]}
+
+
+def waiting_pods(folder, seconds, feature):
+    """Return a scenario in which two pods wait for a node to become free, and a context to run it in."""
+    spread = {"maxSkew": 1, "topologyKey": "none", "whenUnsatisfiable": "DoNotSchedule"}
+    criteria = {"fallback": "PreemptionFailed", "timeout": "NodeProvisioningFailed"}.get(feature)
+    constraints = [spread | {"fallbackCriteria": [criteria]}] if criteria else []
+    pods = [pod(f"p-{k}", "4", topologySpreadConstraints=constraints) for k in range(2)]
+    fields = {"autoscaler": autoscaler()} if feature == "autoscaler" else {}
+    if feature == "timeout":
+        arguments = {"name": "PodTopologySpread", "args": {"nodeProvisioningTimeout": "50m"}}
+        kind = {"apiVersion": "kubescheduler.config.k8s.io/v1", "kind": "KubeSchedulerConfiguration"}
+        fields["scheduler"] = {"configuration": kind | {"profiles": [{"pluginConfig": [arguments]}]}}
+    objects = [pod("blocker", "4", nodeName="n-0"), *pods]
+    event = {"at": seconds, "delete": "Pod default/blocker"}
+    path = write_scenario(folder, event, objects=objects, duration=seconds + 2400, **fields)
+    rule = {"filter": NotSecond, "clock": NotInFirstHour}.get(feature)
+    return load_scenario(path), ks.constraint(rule) if rule else nullcontext()
+
+
+@pytest.mark.parametrize("feature", ["autoscaler", "fallback", "filter"])
+def test_a_longer_wait_takes_no_more_steps_with(tmp_path, feature):
+    steps = []
+    for n_periods in (20, 200):
+        scenario, context = waiting_pods(tmp_path, 330 * n_periods, feature)
+        with context:
+            simulation = Simulation(scenario)
+            assert simulation.run().wasted > 2 * n_periods
+        steps.append(simulation.events)
+    assert steps[0] == steps[1]
+
+
+@pytest.mark.parametrize("feature", ["autoscaler", "fallback", "timeout", "filter", "clock"])
+def test_repeats_change_no_result_with(tmp_path, feature):
+    scenario, context = waiting_pods(tmp_path, 2000, feature)
+    with context:
+        actual = outcome(scenario, repeats=True, logs=True)
+        assert actual == outcome(scenario, repeats=False, logs=True)
+    [(time, _, _)] = actual[0]
+    assert time / 1e9 == pytest.approx({"timeout": 3030, "clock": 3630}.get(feature, 2000), abs=1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds(1, 24))
+def test_skipped_scans_change_no_result(tmp_path, monkeypatch, seed):
+    settings = autoscaler(soldOut=seed % 3 == 1) | {"unneeded": "45s"}
+    scenario = random_scenario(tmp_path, seed, autoscaler=settings, duration=1000)
+    actual = outcome(scenario, repeats=True, logs=True)
+    monkeypatch.setattr(Autoscaler, "wake", Autoscaler._schedule_scan)
+    assert actual == outcome(scenario, repeats=True, logs=True)
