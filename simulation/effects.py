@@ -12,7 +12,8 @@ from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 from typing import Final
 
-from ..framework.cycle.preemption import GUARDED, preempt
+from ..framework.cycle.cycle import find_node, run_post_filter
+from ..framework.cycle.preemption import preempt
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
 from ..framework.definitions.status import Code
@@ -22,6 +23,7 @@ from ..framework.queue.queued_pod import QueuedPod
 from ..framework.state.state import NO_ALLOCATIONS
 from ..models.kubernetes.meta import Condition
 from ..models.kubernetes.pod import Pod
+from ..models.kubernetes.policy import PodDisruptionBudget
 from .claims import ClaimController
 from .disruptions import Disruptions
 from .reserve import Reservations
@@ -33,15 +35,8 @@ _IS_SCHEDULED: Final = Condition(type="PodScheduled", status="True").model_copy(
     update={"last_transition_time": None}
 )
 
-_GUARDED: Final = GUARDED.format(guard="")
-
 #: Outcomes of attempts, as upstream's metric has them.
 SCHEDULED, UNSCHEDULABLE, ERROR = "scheduled", "unschedulable", "error"
-
-
-def is_guarded(message: str) -> bool:
-    """Whether the message of a failed attempt says that a guard stopped its preemption (KEP-4664)."""
-    return _GUARDED in message
 
 
 class Effects:
@@ -137,14 +132,19 @@ class Effects:
         pending: Collection[str] = (),
         error: bool | None = None,
         awaited: Collection[str] = (),
+        is_guarded: bool | None = None,
     ) -> None:
         """Requeue a pod that was not bound.
 
         `plugins` are the plugins that rejected it, and `pending` those that returned Pending. If both are
         empty, the attempt counts as an error, unless `error` is False, as for a pod that waits for its group.
         The events of the `awaited` plugins retry it too, although they did not reject it.
+        `is_guarded` is the flag of its cycle. A round runs none, so by default it is computed.
         """
         world = self.world
+        if is_guarded is None:
+            is_guarded = bool(plugins) and not (nominated or keeps_nomination) and self._is_guarded(item)
+        world.record.metrics.guarded_preemptions += is_guarded
         error = not (plugins or pending) if error is None else error
         result = ERROR if error else UNSCHEDULABLE
         world.record.metrics.attempts[result] += 1
@@ -213,7 +213,6 @@ class Effects:
         """Return a pod to the queue, and write its PodScheduled condition and its nominated `node`."""
         world = self.world
         world.record.metrics.rejections.update({*plugins, *pending})
-        world.record.metrics.guarded_preemptions += is_guarded(message)
         world.queue.fail(item, (*plugins, *awaited), pending)
         pod = world.pod(item.key, item.uid)
         if pod is None or pod.spec.node_name:
@@ -225,6 +224,22 @@ class Effects:
         world.edit(pod, conditions=[condition], nominated_node_name=node)
 
     # -- preemption ------------------------------------------------------------
+
+    def _is_guarded(self, item: QueuedPod) -> bool:
+        """Whether a guard would stop a pod's preemption now (KEP-4664)."""
+        world = self.world
+        if not world.objects.by_key(PodDisruptionBudget):
+            return False
+        cluster, state = world.index.current()
+        if item.priority <= cluster.lowest_priority or not world.index.is_indexed(item.key):
+            return False
+        i = world.index.index_of(item.key)
+        framework = framework_for(cluster, i)
+        cycle = find_node(framework, state, i)
+        if cycle.outcome != "bound" and not cycle.error:
+            run_post_filter(framework, state, cycle, self.disruptions.pdb_tracker(cluster))
+            cycle.message(cluster.n_nodes)  # it makes the remaining dry runs
+        return cycle.is_guarded
 
     def _clear_lower_nominations(self, node: str, preemptor: Pod) -> None:
         """Withdraw the nominations of lower-priority pods to a node."""

@@ -166,5 +166,7 @@ class GreedyScheduler:
         attempt = self._retries.if_unchanged(attempt)
         if cycle.deallocated:
             self._effects.claims.deallocate(cycle.deallocated)
-        self._effects.reject(item, plugins, message, keeps_nomination=cycle.keeps_nomination)
+        self._effects.reject(
+            item, plugins, message, keeps_nomination=cycle.keeps_nomination, is_guarded=cycle.is_guarded
+        )
         self._retries.remember(attempt)

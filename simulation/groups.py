@@ -69,6 +69,7 @@ class MemberDecision:
     keeps_nomination: bool
     allocations: dict[str, Allocation]
     deallocated: str
+    is_guarded: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,7 +181,7 @@ class GroupScheduler:
         if cycle is None:  # no member is left to place, or there are too few
             return GroupDecision(name, tuple(items.values()), members=(), victims=(), condition=None)
         members = [
-            _member_decision(cluster, member, items) for member in _outcomes(cycle, state, pdb_tracker)
+            _member_decision(cluster, cycle, member, items) for member in _outcomes(cycle, state, pdb_tracker)
         ]
         placement_counts = cycle.variant.placement_counts.copy()
         cycle.variant.placement_counts.clear()
@@ -234,6 +235,7 @@ class GroupScheduler:
                     nominated=nominated,
                     error=member.error,
                     awaited=decision.awaited,
+                    is_guarded=member.is_guarded,
                 )
         if decision.condition is not None and is_reserved:
             self.write_condition(decision.name, decision.condition, [item.pod for item, _ in bindings])
@@ -305,7 +307,9 @@ def _outcomes(cycle: GroupCycle, state: State, pdb_tracker: PdbTracker) -> Itera
     return cycle.members(state, pdb_tracker)
 
 
-def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, QueuedPod]) -> MemberDecision:
+def _member_decision(
+    cluster: Cluster, cycle: GroupCycle, member: MemberOutcome, items: dict[str, QueuedPod]
+) -> MemberDecision:
     """Convert a member's outcome from indices to names; `items` holds the popped pods by key."""
     pod_cycle = member.cycle
     return MemberDecision(
@@ -319,6 +323,7 @@ def _member_decision(cluster: Cluster, member: MemberOutcome, items: dict[str, Q
         keeps_nomination=pod_cycle.keeps_nomination,
         allocations=dict(pod_cycle.allocations),
         deallocated=pod_cycle.deallocated,
+        is_guarded=cycle.is_guarded or pod_cycle.is_guarded,
     )
 
 

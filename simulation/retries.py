@@ -18,7 +18,7 @@ from ..framework.queue.repeats import Repeater
 from ..framework.rules.budgets import budgets
 from ..framework.workload.interfaces import CUSTOM_PLACEMENT_PLUGINS
 from ..framework.workload.v1_36.outcome import GroupCycleResult
-from .effects import UNSCHEDULABLE, is_guarded
+from .effects import UNSCHEDULABLE
 from .rejections import Failure, GangShortage, Rejection, lacks_resources
 from .shortages import Shortages, lowest_running_priority
 
@@ -69,7 +69,7 @@ class Retries:
         tries_preemption = cycle.preemption is not None and not cycle.preemption.ineligible
         failures = (Failure(plugins, message),)
         rejection = Rejection(
-            (plugins,), False, tries_preemption, is_guarded(message), failures, dict.fromkeys(plugins, 1), {}
+            (plugins,), False, tries_preemption, cycle.is_guarded, failures, dict.fromkeys(plugins, 1), {}
         )
         if self._is_opaque:
             return self._confirmed(rejection, [item], item.uid)
@@ -94,7 +94,7 @@ class Retries:
             rejectors=tuple(member.plugins | decision.awaited for member in members),
             is_group=True,
             tries_preemption=0,
-            n_guarded=sum(is_guarded(member.message) for member in members),
+            n_guarded=sum(member.is_guarded for member in members),
             failures=tuple(Failure(member.plugins, member.message) for member in members),
             rejections=Counter(plugin for member in members for plugin in member.plugins),
             placements=decision.placement_counts,

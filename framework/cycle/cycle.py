@@ -105,6 +105,11 @@ class Cycle:
         return best.violations if best else 0
 
     @property
+    def is_guarded(self) -> bool:
+        """Whether a guard stopped the pod's preemption (KEP-4664); known after `message`."""
+        return self.preemption is not None and self.preemption.is_guarded
+
+    @property
     def totals(self) -> Ints:
         """The sum of the scores; int64[K]."""
         total: Ints = np.zeros(len(self.feasible), dtype=np.int64)

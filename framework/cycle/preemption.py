@@ -76,6 +76,8 @@ class Preemption:
         The nodes that count as failed if there is no candidate. Preemption cannot help on the others.
     count_reasons : callable
         Counts the reasons of some of these nodes; valid until the state changes.
+    explained : list of Status
+        The statuses of the dry runs that `count_reasons` has made.
     """
 
     best: Candidate | None = None
@@ -84,6 +86,13 @@ class Preemption:
     failed: dict[int, Status] = field(default_factory=dict)
     tried: Bools | None = None
     count_reasons: Callable[[Bools], Counter[str]] | None = None
+    explained: list[Status] = field(default_factory=list)
+
+    @property
+    def is_guarded(self) -> bool:
+        """Whether it failed, on some node because of a guard (KEP-4664); known after `message`."""
+        statuses = (*self.failed.values(), *self.explained)
+        return self.best is None and not self.limited and any(isinstance(each, Guarded) for each in statuses)
 
     def message(self, n_nodes: int) -> str:
         """Return why preemption cannot help this pod; empty if it can.
@@ -150,7 +159,7 @@ def preempt(
         outcome.count_reasons = lambda nodes: Counter({NO_VICTIMS.message: int(np.count_nonzero(nodes))})
         return outcome
     dry_run_on = partial(dry_run, framework, state, i, result=result, pdb_tracker=pdb_tracker)
-    status_on = partial(_failure, dry_run_on)
+    status_on = partial(_failure, dry_run_on, outcome.explained)
     outcome.count_reasons = partial(failure_reasons, framework, state, i, result, pdb_tracker, status_on)
     screening = screen(framework, state, i, result, pdb_tracker, potential)
     promising = screening.promising.nonzero()[0]
@@ -182,9 +191,10 @@ def preempt(
     return outcome
 
 
-def _failure(dry_run_on: Callable[[int], Candidate | Status], n: int) -> Status:
+def _failure(dry_run_on: Callable[[int], Candidate | Status], explained: list[Status], n: int) -> Status:
     status = dry_run_on(n)
     assert isinstance(status, Status)  # dry runs on many nodes at once agree with those on one
+    explained.append(status)
     return status
 
 

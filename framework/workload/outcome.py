@@ -6,7 +6,7 @@ traces and explanations report it. A *placement* is a candidate set of nodes for
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import compress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -58,12 +58,15 @@ class GroupCycle(ABC):
         Why no member is placed; empty if members are bound.
     error : bool
         Whether the cycle ended in an error.
+    is_guarded : bool
+        Whether a guard stopped the preemption for the whole group (KEP-4664).
     """
 
     variant: WorkloadCycleVariant
     attempt: PlacementAttempt
     rejection_reason: str
     error: bool = False
+    is_guarded: bool = field(default=False, kw_only=True)
 
     @property
     def info(self) -> PodGroupInfo:

@@ -25,7 +25,7 @@ from .attempt import assume_on_plugins, replay_members
 from .composite import TreeWalk, assume_accepted
 from .outcome import GroupCycle, MemberOutcome, kind_field
 from .placement import NOWHERE, Assignment, PlacementAttempt, PodGroupInfo
-from .preemption import GroupPreemption, find_victims
+from .preemption import GroupPreemption, GuardedMessage, find_victims
 from .variants import NONE_SCHEDULABLE, WorkloadCycleVariant
 
 if TYPE_CHECKING:
@@ -167,7 +167,8 @@ def place_group(
         return PlacedCycle(variant, attempt, reason, attempt.error)
     preemption = preempt_for_group(variant, state, info, pdb_tracker, evicted)
     if isinstance(preemption, str):
-        return PlacedCycle(variant, attempt, f"{reason}, {preemption}")
+        is_guarded = isinstance(preemption, GuardedMessage)
+        return PlacedCycle(variant, attempt, f"{reason}, {preemption}", is_guarded=is_guarded)
     return PlacedCycle(variant, attempt, WAITING, preemption=preemption)
 
 

@@ -27,6 +27,7 @@ from ..cycle.preemption import (
     NOT_HELPFUL,
     POLICY_NEVER_MESSAGE,
     QUEUEING_SYSTEM_MESSAGE,
+    Guarded,
     protected_victims_status,
 )
 from ..cycle.reprieve_order import protected, violating
@@ -42,6 +43,7 @@ from .variants import WorkloadCycleVariant
 if TYPE_CHECKING:
     from ..cycle.pdb_tracker import PdbTracker
     from ..definitions.arrays import Bools
+    from ..definitions.status import Status
     from ..index.cluster import Cluster
     from ..state.state import State
 
@@ -69,6 +71,12 @@ class GroupPreemption:
     victims: tuple[int, ...]
     violations: frozenset[int]
     victims_of: Mapping[int, tuple[int, ...]]
+
+
+class GuardedMessage(str):
+    """The message of a group's preemption that a guard stopped (KEP-4664)."""
+
+    __slots__ = ()
 
 
 def find_victims(
@@ -103,7 +111,9 @@ def find_victims(
     run = ClusterDryRun(state, state.copy(), lower_priority_units, priority, pdb_tracker)
     assignment = place(run.trial)
     if not assignment:
-        return f"pod group preemption: {run.why_protected(lambda: place(run.trial)) or NOT_HELPFUL.message}"
+        status = run.why_protected(lambda: place(run.trial)) or NOT_HELPFUL
+        message = f"pod group preemption: {status.message}"
+        return GuardedMessage(message) if isinstance(status, Guarded) else message
     removed = [j for unit in run.units for j in unit.pods]
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     are_members_local = all(is_local(cluster, i) for i in assignment)
@@ -168,12 +178,12 @@ class ClusterDryRun:
         for j in pods:
             self.trial.remove(j, devices=False)  # upstream's dry runs free no device
 
-    def why_protected(self, fits: Callable[[], object]) -> str:
-        """Remove the protected pods, too. Return the message that blames them if the group then fits."""
+    def why_protected(self, fits: Callable[[], object]) -> "Status | None":
+        """Remove the protected pods, too. Return the status that blames them if the group then fits."""
         if not self.protected_pods:
-            return ""
+            return None
         self._remove(j for j in self._pods if self._matters[j] and self.trial.node_of[j] >= 0)
-        return protected_victims_status(self.trial.cluster, self.protected_pods).message if fits() else ""
+        return protected_victims_status(self.trial.cluster, self.protected_pods) if fits() else None
 
     def reprieve(self, first: Container[int], may_stay: Callable[[VictimUnit], bool]) -> tuple[int, ...]:
         """Put back the units, starting with the positions `first`; return the pods that may not stay."""

@@ -91,4 +91,4 @@ def _preempt(failed: GroupCycleResult, state: "State", pdb_tracker: "PdbTracker"
         failed = replace(failed, rejection_reason=preemption.message, error=True)
     elif preemption.code is not Code.SUCCESS:
         failed = replace(failed, rejection_reason=f"{failed.rejection_reason}, {preemption.message}")
-    return replace(failed, preemption=preemption)
+    return replace(failed, preemption=preemption, is_guarded=preemption.is_guarded)

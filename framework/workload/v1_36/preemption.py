@@ -24,6 +24,7 @@ from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     POLICY_NEVER_MESSAGE,
+    Guarded,
 )
 from ...cycle.runtime import framework_for
 from ...definitions import names, rights
@@ -113,12 +114,15 @@ class PreemptionResult:
         How often the group algorithm ran.
     victims : tuple of int
         The most important first; a whole group's pods in the order in which they are found.
+    is_guarded : bool
+        Whether a guard stopped it (KEP-4664).
     """
 
     code: Code
     message: str
     tries: int = 0
     victims: tuple[int, ...] = ()
+    is_guarded: bool = False
 
 
 def find_victims(
@@ -147,9 +151,12 @@ def find_victims(
     if first.error:
         return PreemptionResult(Code.ERROR, first.rejection_reason, tries=1)
     if not first.feasible:
-        message = run.why_protected(lambda: attempt().feasible)
-        message = message or variant.no_placement_message(info, 1, UNSCHEDULABLE)
-        return PreemptionResult(Code.UNSCHEDULABLE, message, tries=2 if run.protected_pods else 1)
+        status = run.why_protected(lambda: attempt().feasible)
+        message = (
+            status.message if status is not None else variant.no_placement_message(info, 1, UNSCHEDULABLE)
+        )
+        tries = 2 if run.protected_pods else 1
+        return PreemptionResult(Code.UNSCHEDULABLE, message, tries, is_guarded=isinstance(status, Guarded))
     error_free = group_cannot_end_in_error(variant, trial, info)
     equivalent = None if variant.states else EquivalentMembers.of(variant, trial, info)
 
