@@ -157,7 +157,7 @@ class GroupScheduler:
         snapshot = snapshot_of_store(
             world.objects, world.scenario.snapshot, world.now, pod_disruption_budgets=budgets
         )
-        return snapshot if world.attempt_order is None else world.attempt_order.with_positions(snapshot)
+        return world.with_queue_positions(snapshot)
 
     def decide(self, item: QueuedPod) -> GroupDecision | None:
         """Run a cycle of a popped pod's group; None if the pod is to be tried alone.

@@ -7,7 +7,7 @@ scheduling queue, marks the scheduler's index as outdated, is recorded, and is t
 a pod. In all of them, `EventHandlers` updates the store and the queue.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
@@ -38,7 +38,7 @@ from .snapshots import objects_of
 from .usage import Usage
 
 if TYPE_CHECKING:
-    from .attempt_order import AttemptOrder
+    from ..models.snapshot import Snapshot
 
 _MAX_BOUND_SPECS: Final = 2**14
 
@@ -58,8 +58,8 @@ class World:
         Unless something changes, the run does not end before this time.
     objects : ObjectStore
     queue : SchedulingQueue
-    attempt_order : AttemptOrder or None
-        Set for a scheduler that plans a round after each change.
+    with_queue_positions : callable
+        Adds kube-scheduler's order to a round's snapshot, if the run follows it (`attempt_order`).
     index : IndexUpdater
         The scheduler's index of the cluster.
     record : Record
@@ -91,7 +91,7 @@ class World:
             version=scenario.snapshot.kube_version,
             start=scenario.snapshot.now,
         )
-        self.attempt_order: AttemptOrder | None = None
+        self.with_queue_positions: Callable[[Snapshot], Snapshot] = lambda snapshot: snapshot
         self.index = IndexUpdater(self.objects, scenario.snapshot, lambda: self.now)
         self.record = Record(self.clock)
         self.listeners = Listeners()

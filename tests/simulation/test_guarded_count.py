@@ -20,7 +20,7 @@ BUDGET = {
     "apiVersion": "policy/v1",
     "kind": "PodDisruptionBudget",
     "metadata": {"name": "all"},
-    "spec": {"minAvailable": 1, "selector": {}},
+    "spec": {"minAvailable": 1, "selector": {"matchLabels": {"app": "a"}}},
 }
 
 
@@ -32,11 +32,9 @@ BUDGET = {
 )
 def test_guarded_attempts_are_counted(tmp_path, monkeypatch, scheduler, version, size, cpu, is_guarded):
     monkeypatch.setattr("kubestow.framework.cycle.preemption.GUARDED", "another text")
-    victim = pod("victim", "3", nodeName="n-0", priorityClassName="guarded")
+    victim = pod("victim", "3", labels={"app": "a"}, nodeName="n-0", priorityClassName="guarded")
     objects = [GUARD, BUDGET, victim | {"status": {"phase": "Running"}}]
-    objects.append(
-        pod("high", "1", nodeName="n-0", priority=50) | {"metadata": {"name": "h", "namespace": "x"}}
-    )
+    objects.append(pod("high", "1", nodeName="n-0", priority=50))
     event = table(tmp_path, f"arrival,duration,cpu,count,priority\n5,9,{cpu},{size},10")
     scenario = load_scenario(write_scenario(tmp_path, event, objects=objects, duration=20))
     scenario = replace(scenario, snapshot=replace(scenario.snapshot, kube_version=version))

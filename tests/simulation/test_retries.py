@@ -269,5 +269,5 @@ def test_skipped_scans_change_no_result(tmp_path, monkeypatch, seed):
     settings = autoscaler(soldOut=seed % 3 == 1) | {"unneeded": "45s"}
     scenario = random_scenario(tmp_path, seed, autoscaler=settings, duration=1000)
     actual = outcome(scenario, repeats=True, logs=True)
-    monkeypatch.setattr(Autoscaler, "wake", Autoscaler._schedule_scan)
+    monkeypatch.setattr(Autoscaler, "wake", Autoscaler._schedule_scan)  # noqa: SLF001
     assert actual == outcome(scenario, repeats=True, logs=True)
