@@ -12,6 +12,7 @@ import numpy as np
 
 from ..framework.build import build_cluster
 from ..framework.cycle.runtime import framework_for
+from ..framework.index.queue_order import queue_position
 from ..framework.rules.groups import group_of
 from ..framework.state.state import State
 from ..models.errors import KubestowError
@@ -96,7 +97,7 @@ class RoundView:
         The pods to schedule, highest priority first, then oldest first.
     queue : tuple of PodView
         The same pods in greedy's order. It differs only in a simulation, in which each failed attempt moves
-        a pod behind the others of its priority.
+        a pod behind the others of its priority, and behind all others while it backs off.
     """
 
     def __init__(self, instance: Instance) -> None:
@@ -110,7 +111,8 @@ class RoundView:
         self._pending = frozenset(cluster.pending)
         self._placements: dict[str, str | None] = {}
         self._wake_after: float | None = None
-        self.queue = tuple(self._pods[i] for i in cluster.pending)
+        by_turn = sorted(cluster.pending, key=lambda i: queue_position(cluster.pods[i]))
+        self.queue = tuple(self._pods[i] for i in by_turn)
         by_age = sorted((-cluster.pods[i].priority, cluster.pods[i].created, i) for i in cluster.pending)
         self.pending = tuple(self._pods[i] for _, _, i in by_age)
         self.nodes = tuple(self._node(n) for n in range(cluster.n_nodes))

@@ -33,6 +33,7 @@ from ..cycle.pdb_tracker import PdbTracker
 from ..cycle.preemption import WAITING_FOR_VICTIM_MESSAGE
 from ..cycle.runtime import framework_for
 from ..dra.index import claim_keys
+from ..index.queue_order import queue_position
 from ..rules.groups import Group
 from ..state.moves import Bind, Deallocate, Leave, Mark, Move
 from ..state.state import State
@@ -109,7 +110,8 @@ class _GreedyRun:
             if (after := cluster.pods[i].pod.metadata.annotations.get(RETRIED)) in ("backoff", "timeout")
             and group_in_cycle(cluster, i) is None
         }
-        self._pending = [i for i in cluster.pending if i not in self._delayed]
+        self._queue = sorted(cluster.pending, key=lambda i: queue_position(cluster.pods[i]))
+        self._pending = [i for i in self._queue if i not in self._delayed]
         # Nominated pod -> its victims. A pod that is already nominated in the input has no entry.
         self._victims_of: dict[int, tuple[int, ...]] = {}
         # The attempts that failed: (equivalence key or group, state version, nominations version).
@@ -128,7 +130,7 @@ class _GreedyRun:
             return False
         self._delayed = {i: reason for i, reason in self._delayed.items() if i not in released}
         queued = released.union(self._pending)
-        self._pending = [i for i in self._cluster.pending if i in queued]
+        self._pending = [i for i in self._queue if i in queued]
         return True
 
     def one_pass(self) -> bool:
