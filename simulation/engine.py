@@ -30,7 +30,6 @@ from ..models.kubernetes.pod import Pod
 from ..models.memory import bulk_allocation
 from .agenda import EARLY, NORMAL
 from .arrivals import ArrivalStreams
-from .attempt_order import AttemptOrder
 from .autoscaler import Autoscaler
 from .claims import ClaimController
 from .controllers import Controllers
@@ -80,10 +79,6 @@ class Simulation:
         self._drains = Drains(self.world, self.disruptions)
         effects = Effects(self.world, self.disruptions, ClaimController(self.world))
         self._scheduler = scheduler(effects)
-        self._attempt_order: AttemptOrder | None = None
-        if not (isinstance(self._scheduler, GreedyScheduler) or scenario.delays.optimal_interval):
-            self._attempt_order = AttemptOrder(self.world)
-            self.world.with_queue_positions = self._attempt_order.with_positions
         self._autoscaler = (
             Autoscaler(self.world, scenario.autoscaler) if scenario.autoscaler is not None else None
         )
@@ -158,8 +153,6 @@ class Simulation:
         """Let the components react to the changes of this instant."""
         if self._autoscaler is not None:
             self._autoscaler.wake()
-        if self._attempt_order is not None:
-            self._attempt_order.follow()
         self._scheduler.wake()
 
     # -- the scenario's events ------------------------------------------------------------

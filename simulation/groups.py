@@ -25,7 +25,8 @@ from typing import Final
 from ..framework.cycle.cycle import Cycle
 from ..framework.cycle.pdb_tracker import PdbTracker
 from ..framework.dra.allocation import Allocation
-from ..framework.events.changes import identity
+from ..framework.events.changes import Occurrence, identity
+from ..framework.events.events import FORCE_ACTIVATE
 from ..framework.index.cluster import Cluster
 from ..framework.index.group_names import GroupName, UnitName, group_name, parent_of
 from ..framework.queue.clock import SECOND
@@ -42,7 +43,7 @@ from ..models.snapshot import Snapshot
 from .effects import Effects
 from .group_index import live_index, separate_index
 from .listeners import PodLocation
-from .rejectors import group_rejectors
+from .rejectors import CAPACITY_PLUGINS, group_rejectors
 from .snapshots import snapshot_of_store
 from .world import World, with_condition
 
@@ -127,7 +128,7 @@ class GroupScheduler:
             self._victim_gone(identity(old))
 
     def _victim_gone(self, uid: str) -> None:
-        """Record that a victim is gone, and activate the groups that have no victims left."""
+        """Record that a victim is gone, and requeue the groups that have no victims left."""
         for name, victims in list(self._awaited_victims.items()):
             victims.discard(uid)
             if victims:
@@ -135,7 +136,16 @@ class GroupScheduler:
             del self._awaited_victims[name]
             members = [pod for pod in self._trees.members(name) if not pod.spec.node_name]
             self._world.queue.preempting.difference_update(map(identity, members))
+            self._requeue(members)
+
+    def _requeue(self, members: Sequence[Pod]) -> None:
+        """Retry pods in the next periodic round, or else with their backoff, as kube-scheduler does."""
+        if self._world.delays.optimal_interval:
             self._world.queue.activate(members)
+        else:
+            keys = {pod.key for pod in members}
+            self._world.queue.release_all()
+            self._world.queue.move_all(Occurrence(FORCE_ACTIVATE, None, None), lambda item: item.key in keys)
 
     def awaits_victims(self, pod: Pod) -> bool:
         """Whether a pod's group waits for its victims to terminate (`nominate_and_preempt`)."""
@@ -151,13 +161,12 @@ class GroupScheduler:
         return [item] if self.name(item.pod) is None else [item, *self._world.queue.pull_group(item)]
 
     def snapshot(self) -> Snapshot:
-        """Return a snapshot of the cluster, with the current status of its budgets and the queue's order."""
+        """Return a snapshot of the cluster, with the current status of its budgets."""
         world = self._world
         budgets = tuple(self._disruptions.budget(item.key) for item in world.objects.all(PodDisruptionBudget))
-        snapshot = snapshot_of_store(
+        return snapshot_of_store(
             world.objects, world.scenario.snapshot, world.now, pod_disruption_budgets=budgets
         )
-        return world.with_queue_positions(snapshot)
 
     def decide(self, item: QueuedPod) -> GroupDecision | None:
         """Run a cycle of a popped pod's group; None if the pod is to be tried alone.
@@ -257,7 +266,7 @@ class GroupScheduler:
         victims: Sequence[tuple[Pod, Pod]],
         message: str,
     ) -> None:
-        """Nominate members that fit once the victims have left, and gate them until then.
+        """Nominate members that fit once the victims have left, and hold them back until then.
 
         Parameters
         ----------
@@ -268,10 +277,12 @@ class GroupScheduler:
             The victims, each with its preemptor.
         message : str
         """
-        self._world.queue.preempting.update(item.uid for item, _, _ in members)
+        if self._world.delays.optimal_interval:
+            self._world.queue.preempting.update(item.uid for item, _, _ in members)
         for item, node, plugins in members:
-            # `_victim_gone` activates them, so they need not wait for any plugin.
-            self._effects.reject(item, plugins, message, nominated=node, error=False)
+            self._effects.reject(
+                item, plugins, message, nominated=node, error=False, awaited=CAPACITY_PLUGINS
+            )
         self._awaited_victims.setdefault(name, set()).update(identity(victim) for victim, _ in victims)
         for victim, preemptor in victims:
             guarded = self._effects.may_not_violate_pdbs(victim, preemptor)

@@ -1,6 +1,7 @@
 """The plugins whose events retry a pod that is held back by its group or by a plan."""
 
 from collections.abc import Iterable
+from typing import Final
 
 from ..framework.cycle.runtime import framework_for
 from ..framework.definitions import names
@@ -8,6 +9,9 @@ from ..framework.index.cluster import Cluster
 from ..framework.plugins.base import Scope
 from ..framework.rules.groups import Group, group_of
 from ..framework.state.state import State
+
+CAPACITY_PLUGINS: Final = (names.NODE_RESOURCES_FIT,)
+"""What a pod awaits although no filter rejects it; otherwise it would back off as after an error."""
 
 
 def possible_rejectors(cluster: Cluster, state: State, pods: Iterable[int]) -> frozenset[str]:

@@ -7,11 +7,11 @@ scheduling queue, marks the scheduler's index as outdated, is recorded, and is t
 a pod. In all of them, `EventHandlers` updates the store and the queue.
 """
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
@@ -37,9 +37,6 @@ from .record import Record
 from .snapshots import objects_of
 from .usage import Usage
 
-if TYPE_CHECKING:
-    from ..models.snapshot import Snapshot
-
 _MAX_BOUND_SPECS: Final = 2**14
 
 
@@ -58,8 +55,6 @@ class World:
         Unless something changes, the run does not end before this time.
     objects : ObjectStore
     queue : SchedulingQueue
-    with_queue_positions : callable
-        Adds kube-scheduler's order to a round's snapshot, if the run follows it (`attempt_order`).
     index : IndexUpdater
         The scheduler's index of the cluster.
     record : Record
@@ -91,7 +86,6 @@ class World:
             version=scenario.snapshot.kube_version,
             start=scenario.snapshot.now,
         )
-        self.with_queue_positions: Callable[[Snapshot], Snapshot] = lambda snapshot: snapshot
         self.index = IndexUpdater(self.objects, scenario.snapshot, lambda: self.now)
         self.record = Record(self.clock)
         self.listeners = Listeners()

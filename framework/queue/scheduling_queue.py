@@ -287,9 +287,10 @@ class SchedulingQueue:
             return []
         self.backlog.release(unit)
         others = [pod.key for pod in self.trees.members(unit) if pod.key != item.key]
-        return [pulled for key in others if (pulled := self._pull(key)) is not None]
+        return [pulled for key in others if (pulled := self.pull(key)) is not None]
 
-    def _pull(self, key: str) -> QueuedPod | None:
+    def pull(self, key: str) -> QueuedPod | None:
+        """Pop a pod out of turn; None if it is gated, in flight, in the backlog or unknown."""
         waiting = self._transitions
         item = waiting.active.get(key) or waiting.backoff.get(key) or waiting.unschedulable.get(key)
         if item is None or item.gated:

@@ -1,7 +1,6 @@
-"""Decide when a simulated scheduler plans a round, and which pending pods take part.
+"""Decide when a simulated scheduler with an interval plans a round, and which pending pods take part.
 
-By default it reacts as fast as kube-scheduler: each pod or group that the queue has woken takes one cycle.
-With an interval, rounds take no time, and happen at its multiples.
+Its rounds take no time, and happen at multiples of the interval.
 
 A round cannot have a new outcome until the cluster changes or a policy's timer expires. Until then, the
 queue's periodic retries are paused. A user's scheduler may hold pods back for reasons that no queueing hint
@@ -22,8 +21,7 @@ if TYPE_CHECKING:
     from ...simulation.world import World
 
 _MAX_ROUNDS: Final = 10
-"""A round may requeue pods for another at once. After so many at one instant, or in a row without progress,
-the next ones wait."""
+"""A round may requeue pods for another at once. After so many at one instant, the next ones wait."""
 
 
 class RoundTimer:
@@ -33,13 +31,9 @@ class RoundTimer:
         self._world = world
         self._plan_round = plan_round
         self._heeds_all_changes = heeds_all_changes
-        self.cycle = 0 if world.delays.optimal_interval else world.delays.cycle
         self._is_scheduled = False
-        self._busy_until = 0
         self._last_round_time = -1
         self._rounds_at_this_time = 0
-        self._futile_rounds = 0  # in a row, during which no pod was created, bound or stopped
-        self._last_progress = 0  # the time of that, when the last round began
         self._seen_version: int | None = None  # of the world, after a round that had no effect
         self._settled: set[str] = set()  # the pods that plans have left pending in that version
         self._held: set[str] = set()  # those that the next change retries, whatever their hints
@@ -53,22 +47,17 @@ class RoundTimer:
         if self._is_scheduled or not (queue.can_pop or (self._held and not is_unchanged)):
             return
         self._is_scheduled = True
-        time, interval = max(world.clock.now, self._busy_until) + self.cycle, world.delays.optimal_interval
-        is_futile = (world.clock.now, world.jobs.last_change) == (self._last_round_time, self._last_progress)
-        self._futile_rounds = self._futile_rounds + 1 if is_futile else 0
+        time, interval = world.clock.now, world.delays.optimal_interval
         if time == self._last_round_time and self._rounds_at_this_time >= _MAX_ROUNDS:
-            time += 1 if interval else SECOND
-        elif not interval and self._futile_rounds >= _MAX_ROUNDS:
-            time += SECOND
-        if interval:
-            time = -(-time // interval) * interval  # rounded up to a multiple of the interval
+            time += 1
+        time = -(-time // interval) * interval  # rounded up to a multiple of the interval
         world.agenda.at(time, self._start_round, LATE)
 
     def _start_round(self) -> None:
         now = self._world.clock.now
         self._is_scheduled = False
         self._rounds_at_this_time = self._rounds_at_this_time + 1 if now == self._last_round_time else 1
-        self._last_round_time, self._last_progress = now, self._world.jobs.last_change
+        self._last_round_time = now
         if self._world.version != self._seen_version:
             self._settled.clear()
         self._plan_round()
@@ -88,13 +77,12 @@ class RoundTimer:
         )
         self._held.clear()
 
-    def end_round(self, unscheduled: Iterable[QueuedPod], n_cycles: int, *, had_effect: bool) -> None:
-        """Record the pods that a plan has left pending, and how many cycles it takes to apply."""
+    def end_round(self, unscheduled: Iterable[QueuedPod], *, had_effect: bool) -> None:
+        """Record the pods that a plan has left pending."""
         world = self._world
-        self._busy_until = world.clock.now + max(n_cycles - 1, 0) * self.cycle
         self._seen_version = None if had_effect else world.version
         for item in unscheduled:
-            if self._heeds_all_changes or not (item.rejectors or world.delays.optimal_interval):
+            if self._heeds_all_changes:
                 self._held.add(item.key)
             # Users' plugins and the timeout of a fallback read the clock.
             if not (world.index.has_custom_plugins or world.index.shapes.may_fall_back(item.pod)):
@@ -103,7 +91,7 @@ class RoundTimer:
     def set_alarm(self, seconds: float | None) -> None:
         """Count it as a change when some time has passed; this replaces any earlier alarm."""
         world = self._world
-        time = None if seconds is None else world.clock.now + max(round(seconds * SECOND) - self.cycle, 1)
+        time = None if seconds is None else world.clock.now + max(round(seconds * SECOND), 1)
         if time is not None:
             world.jobs.last_change = time  # the run has not stalled until then
             if time != self._alarm:

@@ -3,43 +3,45 @@
 A round takes every pod that the queue would pop: those in activeQ, and those in backoffQ, which an idle
 scheduler pops too. The solver plans them together. The plan's pods are bound, its victims are
 evicted, and the pods that need the victims' capacity are nominated. The other pods return to the queue, as
-after any failed attempt. A previously nominated pod is bound first if its node accepts it, and is otherwise
+after any failed attempt. A previously nominated pod is bound if its node accepts it, and is otherwise
 planned like any other.
 
-`RoundTimer` decides when a round happens. The *world* holds the simulated cluster, queue and clock, and
-`Effects` changes it, for example by binding or rejecting a pod.
+`Turns` decides when a round happens, and applies its plan one pod or group per cycle. With an interval,
+`RoundTimer` decides, and the plan is applied at once. The *world* holds the simulated cluster, queue and
+clock, and `Effects` changes it, for example by binding or rejecting a pod.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
+from datetime import timedelta
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.state.state import State
+from ...models.kubernetes.annotations import QUEUE_POSITION
 from ...models.kubernetes.meta import Condition
-from ...models.lifecycle.owners import with_spec, with_status
+from ...models.lifecycle.owners import with_metadata, with_spec, with_status
 from ...models.memory import collect_young
-from ...simulation.agenda import NORMAL
 from ...simulation.groups import GroupScheduler
 from ...simulation.randomness import derived_seed
-from ...simulation.rejectors import group_rejectors, possible_rejectors
+from ...simulation.rejectors import CAPACITY_PLUGINS, group_rejectors, possible_rejectors
+from ...simulation.turns import Turns
 from ...solver.api import solve_round
 from ...solver.options import SolveOptions
-from .awaited_victims import awaited_victims
+from .round_plan import RoundPlan
 from .round_timer import RoundTimer
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping
+    from collections.abc import Callable, Collection, Mapping, Sequence
 
     from ...framework.cycle.filter_result import FilterResult
     from ...framework.dra.allocation import Allocation
     from ...framework.index.group_names import UnitName
     from ...framework.queue.queued_pod import QueuedPod
     from ...models.kubernetes.pod import Pod
-    from ...models.plan import Plan
     from ...models.snapshot import Snapshot
     from ...simulation.effects import Effects
     from ...simulation.world import World
@@ -75,7 +77,13 @@ class OptimalScheduler:
         self._world = effects.world
         self._effects = effects
         self._groups = GroupScheduler(effects)
-        self._timer = RoundTimer(self._world, self._round, heeds_all_changes=planner is not None)
+        is_custom = planner is not None
+        self._timer: RoundTimer | Turns = (
+            RoundTimer(self._world, self._round, heeds_all_changes=is_custom)
+            if self._world.delays.optimal_interval
+            else Turns(effects, self._groups, self, plans_all_pods=is_custom)
+        )
+        self._plan: RoundPlan  # of the last round
         self._previous_round: SolvedRound | None = None
         if planner is None:
             self._world.record.proven_rounds = 0
@@ -86,20 +94,22 @@ class OptimalScheduler:
 
     def _round(self) -> None:
         """Pop all pods from the queue, solve them as one round, and apply the plan."""
+        assert isinstance(self._timer, RoundTimer)
         woken = self._pop_all()
         self._timer.activate_others()
-        items = [*woken, *self._pop_all()]
-        unbound = {item.key: item for item in items if not self._try_nominated_node(item)}
-        had_effect = len(unbound) < len(items)
-        if not unbound:
-            self._timer.end_round((), len(woken), had_effect=had_effect)
-            return
-        self._world.record.rounds += 1
-        solved = self._solve(list(unbound.values()))
-        turns = self._turns(solved, unbound, {item.key for item in woken})
-        had_effect |= self._apply(solved, unbound, turns)
-        unscheduled = (unbound[entry.pod] for entry in solved.plan.unschedulable if entry.pod in unbound)
-        self._timer.end_round(unscheduled, max(turns.values(), default=-1) + 1, had_effect=had_effect)
+        unbound: list[QueuedPod] = []
+        had_effect = False
+        for item in (*woken, *self._pop_all()):
+            if (end_attempt := self.decide_without_round(item)) is None:
+                unbound.append(item)
+            else:
+                end_attempt()
+                had_effect = True
+        if unbound:
+            self.plan(unbound)
+            had_effect |= self.apply(unbound)
+        unscheduled = (item for item in unbound if item.key in self._plan.unscheduled)
+        self._timer.end_round(unscheduled, had_effect=had_effect)
 
     def _pop_all(self) -> list[QueuedPod]:
         """Pop the pods to plan. The members of a group that waits for its victims go back at once."""
@@ -111,41 +121,45 @@ class OptimalScheduler:
             else:
                 items += self._groups.pop_members(popped.item)
         for item in preempting:
-            reason = "preemption for its group is in progress"
-            self._effects.reject(item, self._filter(item).plugins, reason, keeps_nomination=True, error=False)
+            self._await_victims(item)
         return items
 
-    def _turns(
-        self, solved: SolvedRound, items: Mapping[str, QueuedPod], woken: Collection[str]
-    ) -> dict[str, int]:
-        """Number the cycles that kube-scheduler would spend on the woken and placed pods, in its order."""
-        cluster, plan = solved.cluster, solved.plan
-        bound = {each.pod for each in plan.bindings} | {each.pod for each in plan.nominations}
-        keys = (key for i in cluster.pending if (key := cluster.pods[i].key) in woken or key in bound)
-        units: dict[UnitName | str, int] = {}
-        return {key: units.setdefault(self._groups.name(items[key].pod) or key, len(units)) for key in keys}
+    def _await_victims(self, item: QueuedPod) -> None:
+        plugins = self._filter(item).plugins if self._is_pending(item) else ()
+        reason = "preemption for its group is in progress"
+        self._effects.reject(
+            item, plugins, reason, keeps_nomination=True, error=False, awaited=CAPACITY_PLUGINS
+        )
 
-    def _try_nominated_node(self, item: QueuedPod) -> bool:
-        """Bind a nominated pod if its node takes it now; return whether its attempt is over."""
+    def _is_pending(self, item: QueuedPod) -> bool:
+        pod = self._world.pod(item.key, item.uid)
+        return pod is not None and not (pod.spec.node_name or pod.is_terminal)
+
+    def decide_without_round(self, item: QueuedPod) -> Callable[[], None] | None:
+        """Return the end of a pod's attempt if it needs no plan, as when its nominated node accepts it."""
         world = self._world
+        if not self._is_pending(item):
+            return partial(world.queue.done, item)
+        if self._groups.awaits_victims(item.pod):
+            return partial(self._await_victims, item)
         if world.index.shapes.may_fall_back(item.pod):
             world.index.touch(item.key)  # the timeout of a spread constraint's fallback may have passed
         cluster, state = world.index.current()
-        pod = world.pod(item.key, item.uid)
-        if pod is None or pod.spec.node_name:
-            world.queue.done(item)
-            return True
         i = world.index.index_of(item.key)
         if i not in state.nominated or self._groups.name(item.pod) is not None:
-            return False
+            return None
         framework = framework_for(cluster, i)
-        node = state.nominated[i]
-        if not framework.filter_nominated(state, i, node).ok or framework.binding_error(state, i):
-            return False
+        fits = framework.filter_nominated(state, i, state.nominated[i]).ok
+        if not fits or framework.binding_error(state, i):
+            return None
         cycle = find_node(framework, state, i)
-        if self._effects.reserve([(item, cluster.node_names[cycle.node])]):
-            self._bind(item, cluster.node_names[cycle.node], cycle.allocations)
-        return True
+        node = cluster.node_names[cycle.node]
+
+        def bind() -> None:
+            if self._effects.reserve([(item, node)]):
+                self._bind(item, node, cycle.allocations)
+
+        return bind
 
     def _filter(self, item: QueuedPod) -> FilterResult:
         """Filter a pod in the current state, to record which plugins reject it."""
@@ -164,7 +178,50 @@ class OptimalScheduler:
         else:
             self._effects.bind(item, node, allocations)
 
-    def _solve(self, items: list[QueuedPod]) -> SolvedRound:
+    def plan(self, items: Sequence[QueuedPod]) -> tuple[Collection[str], Collection[str]]:
+        """Plan a round; return the pods that are placed, and those that any change may help."""
+        self._world.record.rounds += 1
+        self._plan = RoundPlan(
+            self._solve(items),
+            self._groups_of({item.key: item for item in items}),
+            in_turns=isinstance(self._timer, Turns),
+        )
+        plan = self._plan.solved.plan
+        self._world.record.write(
+            "Round",
+            pods=len(items),
+            status=plan.status,
+            bindings=len(plan.bindings),
+            nominations=len(plan.nominations),
+            evictions=len(plan.evictions),
+        )
+        held = [entry.pod for entry in plan.unschedulable if self._planner or not entry.blocked_by]
+        return self._plan.positions, held
+
+    @property
+    def is_plan_spent(self) -> bool:
+        """Whether the rest of the plan cannot follow the part that is applied."""
+        return self._plan.is_spent
+
+    def prerequisites(self, items: Sequence[QueuedPod]) -> Collection[str]:
+        """Return the pods that the plan must bind no later than these."""
+        return self._plan.prerequisites([item.key for item in items])
+
+    def _in_queue_order(self, snapshot: Snapshot, items: Sequence[QueuedPod]) -> Snapshot:
+        """Annotate the pending pods with their turns, and set the time to the end of the first."""
+        turns: dict[UnitName | str, int] = {}
+        for item in items:
+            turns.setdefault(self._groups.name(item.pod) or item.key, len(turns))
+
+        def annotated(pod: Pod) -> Pod:
+            turn = turns.get(self._groups.name(pod) or pod.key, len(turns))
+            return with_metadata(pod, annotations={**pod.metadata.annotations, QUEUE_POSITION: str(turn)})
+
+        pods = tuple(pod if pod.spec.node_name else annotated(pod) for pod in snapshot.pods)
+        cycle = timedelta(microseconds=self._world.delays.cycle // 1000)
+        return replace(snapshot, pods=pods, now=snapshot.now + cycle)
+
+    def _solve(self, items: Sequence[QueuedPod]) -> SolvedRound:
         """Plan the pods of the round.
 
         Other pending pods are omitted, except nominated ones, which reserve their capacity as running pods.
@@ -183,6 +240,8 @@ class OptimalScheduler:
             elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
                 pods.append(pod)  # A gated pod still counts as a member of its group.
         snapshot = replace(base, pods=tuple(pods))
+        if isinstance(self._timer, Turns):
+            snapshot = self._in_queue_order(snapshot, items)
         seed = derived_seed(world.scenario.seed, "search", self._options.seed)
         options = replace(self._options, time_limit=world.delays.time_limit_seconds, workers=1, seed=seed)
         if self._planner is not None:
@@ -199,33 +258,29 @@ class OptimalScheduler:
             world.record.proven_rounds += solved.plan.status == "OPTIMAL"
         return solved
 
-    def _apply(self, solved: SolvedRound, items: dict[str, QueuedPod], turns: Mapping[str, int]) -> bool:
-        """Apply a plan, and return whether that has any effect.
+    def apply(self, popped: Sequence[QueuedPod]) -> bool:
+        """Apply the plan to some pods, and return whether that has any effect.
 
         Evictions and nominations come first, so that no other pod is given their capacity.
         """
-        world, plan, plan_victims = self._world, solved.plan, awaited_victims(solved)
-        world.record.write(
-            "Round",
-            pods=len(items),
-            status=plan.status,
-            bindings=len(plan.bindings),
-            nominations=len(plan.nominations),
-            evictions=len(plan.evictions),
-        )
-        groups = self._groups_of(items)
-        targets = {binding.pod: binding.node for binding in plan.bindings}
-        targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
+        items: dict[str, QueuedPod] = {}
+        for item in popped:
+            if self._is_pending(item):
+                items[item.key] = item
+            else:
+                self._world.queue.done(item)
+        groups, plan_victims = self._groups_of(items), self._plan.victims
+        targets = self._plan.take_targets(items)
         delayed_groups = self._preempt_for_groups(targets, plan_victims, items, groups)
         # The members of delayed groups are nominated by now, so the next steps skip them.
         remaining = {key: node for key, node in targets.items() if groups.get(key) not in delayed_groups}
         self._nominate_waiting_pods(remaining, plan_victims, items)
         bindings = {key: node for key, node in remaining.items() if key not in plan_victims.awaited_by_pod}
         refused = self._reserve(bindings, items, groups)
-        self._bind_pods(solved, {key: turns[key] for key in bindings if key not in refused}, items)
-        self._reject_unscheduled(solved, items, groups)
+        self._bind_pods({key: node for key, node in bindings.items() if key not in refused}, items)
+        self._reject_unscheduled(items, groups)
         delayed_groups.update(groups[key] for key in refused if key in groups)
-        self._write_group_conditions(plan, items, groups, delayed_groups)
+        self._write_group_conditions(bindings, items, groups, delayed_groups)
         return len(targets) > len(refused)
 
     def _nominate_waiting_pods(
@@ -241,7 +296,7 @@ class OptimalScheduler:
                 pod for each in plan_victims.awaited_by_pod[key] if (pod := self._world.pod(each)) is not None
             ]
             is_preemptor = key in plan_victims.preempted_by_pod
-            if is_preemptor:
+            if is_preemptor and not all(victim.is_terminating for victim in victims):
                 self._count_preemption(len(victims))
             reason = "the round preempts pods for it" if is_preemptor else "preemption for it is in progress"
             cluster, state = self._world.index.current()
@@ -262,57 +317,48 @@ class OptimalScheduler:
             units.setdefault(groups.get(key, key), []).append((items[key], node))
         return {item.key for unit in units.values() if not self._effects.reserve(unit) for item, _ in unit}
 
-    def _bind_pods(
-        self, solved: SolvedRound, turns: Mapping[str, int], items: Mapping[str, QueuedPod]
-    ) -> None:
-        """Release the ResourceClaims that the plan deallocates, then bind some pods, each in its turn."""
-        for step in solved.plan.steps:
-            if step.deallocate is not None:
-                self._effects.claims.deallocate(step.deallocate)
-        for binding in solved.plan.bindings:
-            if binding.pod not in turns:
-                continue
-            item = items[binding.pod]
-            pod_claims = {claim.key for claim in self._effects.claims.of(item.pod)}
-            allocations = {
-                key: allocation for key, allocation in solved.outcome.allocations.items() if key in pod_claims
-            }
-            if delay := turns[binding.pod] * self._timer.cycle:
-                self._world.agenda.after(delay, self._bind, NORMAL, item, binding.node, allocations)
-            else:
-                self._bind(item, binding.node, allocations)
+    def _bind_pods(self, bindings: Mapping[str, str], items: Mapping[str, QueuedPod]) -> None:
+        """Release the ResourceClaims that the plan deallocates, then bind some pods."""
+        while self._plan.claims_to_release:
+            self._effects.claims.deallocate(self._plan.claims_to_release.pop(0))
+        allocations = self._plan.solved.outcome.allocations
+        for key, node in bindings.items():
+            claims = (claim.key for claim in self._effects.claims.of(items[key].pod))
+            self._bind(
+                items[key], node, {claim: allocations[claim] for claim in claims if claim in allocations}
+            )
 
-    def _reject_unscheduled(
-        self, solved: SolvedRound, items: Mapping[str, QueuedPod], groups: Mapping[str, UnitName]
-    ) -> None:
-        """Return the pods that a plan leaves unscheduled to the queue."""
-        cluster = solved.cluster
-        unscheduled = {entry.pod: entry for entry in solved.plan.unschedulable if entry.pod in items}
+    def _reject_unscheduled(self, items: Mapping[str, QueuedPod], groups: Mapping[str, UnitName]) -> None:
+        """Return the pods that the plan leaves unscheduled to the queue."""
+        cluster = self._plan.solved.cluster
+        unscheduled = {key: entry for key in items if (entry := self._plan.unscheduled.get(key)) is not None}
         members: dict[UnitName, list[int]] = {}
         for key in unscheduled.keys() & groups.keys():
             members.setdefault(groups[key], []).append(cluster.pod_index[key])
         awaited = {
-            name: group_rejectors(cluster, State.initial(cluster), pods) for name, pods in members.items()
+            name: group_rejectors(cluster, self._plan.initial_state, pods) for name, pods in members.items()
         }
         for key, item in items.items():
             if (entry := unscheduled.get(key)) is not None:
                 rejectors = [plugin for plugin in entry.blocked_by if plugin not in _GROUP_PLUGINS]
                 # Without a rejector, the plan may just have had no use for a pod that fits.
                 error = not entry.blocked_by and (not cluster.n_nodes or bool(self._filter(item).error()))
-                group_awaits = awaited[groups[key]] if key in groups and not error else ()
-                self._effects.reject(item, rejectors, entry.message, error=error, awaited=group_awaits)
+                awaits: Collection[str] = awaited[groups[key]] if key in groups and not error else ()
+                if not (rejectors or awaits or error) and isinstance(self._timer, Turns):
+                    awaits = CAPACITY_PLUGINS
+                self._effects.reject(item, rejectors, entry.message, error=error, awaited=awaits)
 
     def _write_group_conditions(
         self,
-        plan: Plan,
+        bound: Collection[str],
         items: Mapping[str, QueuedPod],
         groups: Mapping[str, UnitName],
         delayed_groups: set[UnitName],
     ) -> None:
         """Record whether each group is scheduled. The `delayed_groups` still wait for their victims."""
-        placed = {groups[binding.pod] for binding in plan.bindings if binding.pod in groups} - delayed_groups
+        placed = {groups[key] for key in bound if key in groups} - delayed_groups
         # In a tree of groups, only the groups that have a member among `bound_pods` count as scheduled.
-        bound_pods = [items[binding.pod].pod for binding in plan.bindings]
+        bound_pods = [items[key].pod for key in bound]
         for name in dict.fromkeys(groups.values()):
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
             condition = Condition(type="PodGroupScheduled", status=status, reason=reason)

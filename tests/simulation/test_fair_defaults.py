@@ -101,6 +101,48 @@ def test_greedy_as_a_function_ties_with_greedy_after_long_waits(tmp_path, seed):
     assert list(own) == list(greedy)
 
 
+def crowded_trace(folder, seed, *, digits, gang_size=1, top_priority=0, grace=0):
+    """Write twelve jobs for two nodes, whose times are minutes with so many decimal `digits`."""
+    rng = random.Random(seed)
+    rows = [
+        f"{60 * round(rng.uniform(0, 10), digits):.2f},{60 * round(rng.uniform(1, 8), digits):.2f},"
+        f"{rng.randint(1, 4)},{rng.randint(1, gang_size)},{rng.randint(0, top_priority)}"
+        for _ in range(12)
+    ]
+    text = "\n".join(["arrival,duration,cpu,count,priority", *rows])
+    event = table(folder, text, pod={"spec": {"terminationGracePeriodSeconds": grace}})
+    return write_scenario(folder, event, nodes=2, scheduler={}, pace={})
+
+
+def check_tie(path):
+    greedy, own = (ks.simulate(path, scheduler=each).jobs() for each in ("greedy", ks.greedy))
+    assert own.drop(columns="scheduler").to_csv() == greedy.drop(columns="scheduler").to_csv()
+
+
+# Not a sweep: a few seeds have overlapping preemptions on one node, which need not tie.
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param({"digits": 0, "gang_size": 2}, id="close-changes"),
+        pytest.param({"digits": 3, "top_priority": 2}, id="preemption"),
+        pytest.param({"digits": 0, "top_priority": 2}, id="both"),
+        pytest.param({"digits": 3, "top_priority": 2, "grace": 30}, id="grace-period"),
+    ],
+)
+def test_greedy_as_a_function_ties_with_greedy_in_a_crowded_cluster(tmp_path, options, seed):
+    check_tie(crowded_trace(tmp_path, seed, **options))
+
+
+def test_a_pod_that_backs_off_is_overtaken_unless_the_policy_prevents_it(tmp_path):
+    event = table(tmp_path, "arrival,duration,cpu,priority\n0,60,4,9\n10,60,4,0\n60.5,60,4,5")
+    path = write_scenario(tmp_path, event, scheduler={}, pace={})
+    check_tie(path)
+    schedulers = ks.greedy, "optimal", first_in_first_out
+    starts = [ks.simulate(path, scheduler=each).jobs()["startSeconds"] for each in schedulers]
+    assert [low < high for _, low, high in starts] == [True, False, False]
+
+
 # When the first job ends, the flush has moved the second behind the third.
 OVERTAKING = ("0,400,4,1,a", "10,50,4,1,a", "200,90,4,1,a")
 

@@ -53,18 +53,18 @@ def test_optimal_rounds_go_on_while_evictions_are_refused(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("every, rounds", [("5s", 10 * 13), ("0s", 10 + 59)])
+@pytest.mark.parametrize("every, rounds", [("5s", 10 * 13), ("0s", 12 + 13 + 59)])
 def test_clock_advances_if_rounds_wake_their_own_pods(tmp_path, every, rounds):
     class Restless(OptimalScheduler):
-        def _apply(self, solved, items, turns):
-            for item in items.values():
+        def apply(self, popped):
+            for item in popped:
                 self._world.queue.fail(item, ("NodeName",))
                 self._world.queue.activate([item.pod])
-            return False
+            return True
 
     result = Run(scenario(tmp_path, f"{TWO_BUDGETS}scheduler: {{optimal: {{every: {every}}}}}"), Restless)
     assert result.simulation.world.clock.now == 60 * SECOND
-    assert result.record.rounds == rounds  # ten at each interval, or ten at once and then one a second
+    assert result.record.rounds == rounds  # ten at each interval, or a burst per arrival and one a second
 
 
 def test_an_interrupt_ends_the_run_and_not_a_round(tmp_path, monkeypatch):
