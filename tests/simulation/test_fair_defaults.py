@@ -1,11 +1,13 @@
 """Schedulers react equally fast, plan only after a change, and are ranked by a named measure."""
 
 import json
+import random
 import subprocess
 import sys
 
 import pytest
-from support.builders.scenarios import summary_of, template, write_scenario
+from support.builders.scenarios import summary_of, table, write_scenario
+from support.sweeps import seeds
 
 import kubestow as ks
 
@@ -17,7 +19,7 @@ import kubestow as ks
 
 def first_fit(snapshot):
     view = ks.RoundView(snapshot)
-    for pod in view.pending:
+    for pod in view.queue:
         if nodes := view.feasible(pod):
             view.bind(pod, nodes[0])
     return view.placements
@@ -87,14 +89,80 @@ def test_greedy_as_a_function_gives_each_job_the_times_of_greedy(tmp_path):
     assert own == greedy
 
 
+@pytest.mark.parametrize("seed", seeds(2, 24))
+def test_greedy_as_a_function_ties_with_greedy_after_long_waits(tmp_path, seed):
+    rng = random.Random(seed)
+    rows = [
+        f"{rng.uniform(0, 900):.2f},{rng.uniform(200, 9000):.2f},{rng.randint(2, 4)},{rng.randint(1, 2)},a"
+        for _ in range(10)
+    ]
+    path = trace(tmp_path, *rows, nodes=2, scheduler={"cycle": ["1ms", "0s"][seed % 2]})
+    greedy, own = (ks.simulate(path, scheduler=each).jobs()["startSeconds"] for each in ("greedy", ks.greedy))
+    assert list(own) == list(greedy)
+
+
+def crowded_trace(folder, seed, *, digits, gang_size=1, top_priority=0, grace=0):
+    """Write twelve jobs for two nodes, whose times are minutes with so many decimal `digits`."""
+    rng = random.Random(seed)
+    rows = [
+        f"{60 * round(rng.uniform(0, 10), digits):.2f},{60 * round(rng.uniform(1, 8), digits):.2f},"
+        f"{rng.randint(1, 4)},{rng.randint(1, gang_size)},{rng.randint(0, top_priority)}"
+        for _ in range(12)
+    ]
+    text = "\n".join(["arrival,duration,cpu,count,priority", *rows])
+    event = table(folder, text, pod={"spec": {"terminationGracePeriodSeconds": grace}})
+    return write_scenario(folder, event, nodes=2, scheduler={}, pace={})
+
+
+def check_tie(path):
+    greedy, own = (ks.simulate(path, scheduler=each).jobs() for each in ("greedy", ks.greedy))
+    assert own.drop(columns="scheduler").to_csv() == greedy.drop(columns="scheduler").to_csv()
+
+
+# Not a sweep: a few seeds have overlapping preemptions on one node, which need not tie.
+@pytest.mark.parametrize("seed", range(2))
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param({"digits": 0, "gang_size": 2}, id="close-changes"),
+        pytest.param({"digits": 3, "top_priority": 2}, id="preemption"),
+        pytest.param({"digits": 0, "top_priority": 2}, id="both"),
+        pytest.param({"digits": 3, "top_priority": 2, "grace": 30}, id="grace-period"),
+    ],
+)
+def test_greedy_as_a_function_ties_with_greedy_in_a_crowded_cluster(tmp_path, options, seed):
+    check_tie(crowded_trace(tmp_path, seed, **options))
+
+
+def test_a_pod_that_backs_off_is_overtaken_unless_the_policy_prevents_it(tmp_path):
+    event = table(tmp_path, "arrival,duration,cpu,priority\n0,60,4,9\n10,60,4,0\n60.5,60,4,5")
+    path = write_scenario(tmp_path, event, scheduler={}, pace={})
+    check_tie(path)
+    schedulers = ks.greedy, "optimal", first_in_first_out
+    starts = [ks.simulate(path, scheduler=each).jobs()["startSeconds"] for each in schedulers]
+    assert [low < high for _, low, high in starts] == [True, False, False]
+
+
+# When the first job ends, the flush has moved the second behind the third.
+OVERTAKING = ("0,400,4,1,a", "10,50,4,1,a", "200,90,4,1,a")
+
+
+@pytest.mark.parametrize("scheduler, order", [("greedy", [0, 2, 1]), (first_in_first_out, [0, 1, 2])])
+def test_pending_stays_oldest_first_when_the_queue_does_not(tmp_path, scheduler, order):
+    jobs = ks.simulate(trace(tmp_path, *OVERTAKING), scheduler=scheduler).jobs()
+    assert list(jobs["startSeconds"].argsort()) == order
+
+
 def test_a_scheduler_ties_with_itself_through_every_interface(tmp_path):
-    kinds = [{"runsFor": "1m", "pod": template("job", "1")}]
-    event = {"at": 0, "arrivals": {"for": "4m", "rate": 0.012, "pods": kinds}}
-    write_scenario(tmp_path, event, cpu="64", duration="30m", scheduler={}, pace={})
-    script = "import json, sys; print('pod,node'); " + (
-        "[print(o['metadata']['name'] + ',n-0') for o in json.load(sys.stdin)['items'] "
-        "if o['kind'] == 'Pod' and not o['spec'].get('nodeName')]"
-    )
+    trace(tmp_path, *OVERTAKING, jitter="5s")
+    script = """
+import json, sys
+pods = [item for item in json.load(sys.stdin)["items"] if item["kind"] == "Pod"]
+print("pod,node")
+if not any(pod["spec"].get("nodeName") for pod in pods):
+    first = min(pods, key=lambda pod: int(pod["metadata"]["annotations"]["simulate.kubestow/queue-position"]))
+    print(first["metadata"]["name"] + ",n-0")
+"""
     schedulers = [
         "optimal",
         {"name": "mapping", "python": "policies:first_fit"},
@@ -125,7 +193,8 @@ def test_a_longer_wait_causes_no_more_rounds(tmp_path, scheduler, settings):
     assert rounds[1]["jobs"]["completed"] == 3
 
 
-def test_a_policy_is_woken_when_it_asks(tmp_path):
+@pytest.mark.parametrize("run_time", [10, 2500, 9000])
+def test_a_policy_is_woken_when_it_asks(tmp_path, run_time):
     calls = []
 
     def after_two_hours(snapshot):
@@ -138,9 +207,34 @@ def test_a_policy_is_woken_when_it_asks(tmp_path):
             view.bind(pod, view.nodes[0])
         return view.placements
 
-    jobs = ks.simulate(trace(tmp_path, "0,9000,1,1,a"), scheduler=after_two_hours).jobs()
+    jobs = ks.simulate(trace(tmp_path, f"0,{run_time},1,1,a"), scheduler=after_two_hours).jobs()
+    assert list(jobs["endSeconds"]) == [7201 + run_time]
     assert list(jobs["startSeconds"]) == [7200]
     assert calls == [0.001, 7200]
+
+
+@pytest.mark.parametrize("seconds", [600, 1e15])
+def test_a_policy_that_only_sets_timers_is_stopped_with_a_note(tmp_path, monkeypatch, seconds):
+    def never(snapshot):
+        view = ks.RoundView(snapshot)
+        view.wake_after(seconds)
+        return view.placements
+
+    monkeypatch.setattr("kubestow.simulation.run_length._MAX_EXTENSIONS", 3)
+    result = ks.simulate(trace(tmp_path, "0,10,1,1,a"), scheduler=never)
+    assert "set duration to run it longer" in json.dumps(result.to_dict())
+
+
+def test_a_run_without_a_duration_waits_for_an_ordered_node(tmp_path):
+    group = {"name": "new", "template": {"allocatable": {"cpu": "8"}}, "provisioning": "2h"}
+    event = table(tmp_path, "arrival,duration,cpu\n0,10,8")
+    path = write_scenario(tmp_path, event, autoscaler={"groups": [group]})
+    assert summary_of(path)["jobs"]["completed"] == 1
+
+
+def test_a_run_without_a_duration_waits_for_a_resubmission(tmp_path):
+    event = table(tmp_path, "arrival,duration,cpu,priority\n0,10,4,0\n5,10,4,9")
+    assert summary_of(write_scenario(tmp_path, event, pace={"resubmit": "2h"}))["jobs"]["completed"] == 2
 
 
 @pytest.mark.parametrize("seconds", [0, -1, float("nan"), float("inf"), "5s", True])
@@ -170,7 +264,9 @@ def test_the_headline_names_its_measure_and_follows_the_tier(tmp_path):
     file = study(tmp_path, {"scenario": "s.yaml"}, {"name": "own", "python": "policies:shortest_first"})
     default = " ".join(report(tmp_path, file).split())
     assert "own against greedy wins 0, ties 0 and loses 1 (p = 1.000) by evicted;" in default
-    selected = " ".join(report(tmp_path, file, "--tier", "completionMeanSeconds").split())
+    selected = " ".join(
+        kubestow("study-report", tmp_path / "results", "--tier", "completionMeanSeconds").split()
+    )
     assert "own against greedy wins 1, ties 0 and loses 0 (p = 1.000) by completionMeanSeconds;" in selected
 
 
