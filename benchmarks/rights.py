@@ -14,7 +14,7 @@ from .gate.campus import campus_cluster
 from .registry import BenchSpec, Column, Row, register
 
 
-def _placed(plan: Plan) -> str:
+def placed_by_priority(plan: Plan) -> str:
     levels = ((level_tier(tier.name), tier) for tier in plan.tiers)
     tiers = [tier for level, tier in levels if level and level.kind == "scheduled"]
     return " / ".join(f"{tier.value}{' ✓' if tier.proven else ''}" for tier in tiers)
@@ -25,8 +25,8 @@ def measure(nodes: int, seed: int, rights: Rights, work: float) -> dict[str, Any
     comparison = ks.compare(cluster, limits=EvictionLimits(rights=rights), work_limit=work).comparison
     optimal = comparison.optimal
     return {
-        "greedy": _placed(comparison.greedy),
-        "optimal": _placed(optimal),
+        "greedy": placed_by_priority(comparison.greedy),
+        "optimal": placed_by_priority(optimal),
         "relying": sum(len(entry.pods) for entry in optimal.extra_rights),
     }
 

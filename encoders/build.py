@@ -101,20 +101,18 @@ def _with_claim_leaders(
     devices: DeviceProblem, pods_by_key: dict[Hashable, list[int]]
 ) -> Iterator[tuple[Hashable, list[int]]]:
     """Fill `claim_leaders`, and give each a class of its own, to which a search can charge the share."""
-    has_shared_devices = any(kind.shared for kind in devices.kinds)
-    claim_of = {
-        frozenset(users): claim
-        for claim, users in (devices.common.items() if has_shared_devices else ())
-        if len(users) > 1 and claim not in devices.claims.allocations
-    }
+    infos = devices.cluster.pods
+    for claim, users in devices.common.items() if any(kind.shared for kind in devices.kinds) else ():
+        is_only_claim = all(len(infos[i].pod.spec.resource_claims) == 1 for i in users)
+        if len(users) > 1 and is_only_claim and claim not in devices.claims.allocations:
+            devices.claim_leaders[min(users, key=lambda i: (-infos[i].priority, i))] = claim
     for key, pods in pods_by_key.items():
-        claim = claim_of.get(frozenset(pods)) if claim_of else None
-        if claim is not None and len(devices.cluster.pods[pods[0]].pod.spec.resource_claims) == 1:
-            devices.claim_leaders[pods[0]] = claim
-            yield (key, claim), pods[:1]
-            yield key, pods[1:]
-        else:
-            yield key, pods
+        for leader in filter(devices.claim_leaders.__contains__, pods):
+            if set(devices.common[devices.claim_leaders[leader]]) == set(pods):
+                devices.exchangeable_leaders.add(leader)
+            yield (key, leader), [leader]
+        if others := [i for i in pods if i not in devices.claim_leaders]:
+            yield key, others
 
 
 def _validate_custom_constraints(problem: Problem) -> None:

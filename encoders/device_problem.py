@@ -98,7 +98,9 @@ class DeviceProblem:
     common : dict
         The key of a common claim -> the pending pods that use it and whose profile has the device filter.
     claim_leaders : dict
-        If all users of a new common claim are equivalent: the first of them, its *leader* -> the claim's key.
+        The *leader* of a new common claim, its first user of the highest priority -> the claim's key.
+    exchangeable_leaders : set
+        The leaders that are equivalent to all other users of their claim.
     blocked : set
         Pending pods that wait for claims that do not exist.
     distinct_devices : bool
@@ -114,6 +116,7 @@ class DeviceProblem:
     private_claims: dict[int, tuple[str, ...]] = field(default_factory=dict)
     common: dict[str, list[int]] = field(default_factory=dict)
     claim_leaders: dict[int, str] = field(default_factory=dict)
+    exchangeable_leaders: set[int] = field(default_factory=set)
     blocked: set[int] = field(default_factory=set)
     distinct_devices: bool = False
     ignores_identity: bool = False

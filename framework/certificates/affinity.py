@@ -69,7 +69,8 @@ def affinities_of(model: NodeModel) -> Iterator[Affinity]:
             yield Affinity(name, carriers, classes, domain, is_satisfied)
     nodes = np.arange(cluster.n_nodes)
     for cls, (pod, *_) in enumerate(model.classes):
-        if (leader := model.cards.leader_of.get(pod, pod)) != pod:
+        if pod in model.cards.followers:
+            leader = model.cards.leader_of[pod]
             yield Affinity(
                 f"{cluster.pods[pod].key},claim", [cls], [model.class_of[leader]], nodes, nodes < 0
             )

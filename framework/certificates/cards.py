@@ -60,8 +60,10 @@ class Cards:
     may_repeat : bool
         Whether a request may take several shares of one card.
     leader_of : dict
-        For each of the equivalent pods that use one new claim, the first of them. Only this *leader* has the
-        request, and the others need it on their node. Exchanging two of them gives any plan that form.
+        For each of several pods that use one new claim, their *leader*, which alone has the request.
+    followers : set
+        The pods that need their leader on their node. They are equivalent to it, so exchanging two of them
+        gives any plan that form.
     """
 
     def __init__(self, cluster: Cluster, class_key: Callable[[int], Hashable] | None) -> None:
@@ -70,6 +72,7 @@ class Cards:
         self.shares, self.counts = np.zeros((cluster.n_nodes, 1), np.int64), np.zeros(1, np.int64)
         self.may_repeat = False
         self.leader_of: dict[int, int] = {}
+        self.followers: set[int] = set()
         self._cards: dict[int, list[Card]] = defaultdict(list)  # by node, before any eviction
         if class_key and (index := device_index(cluster)) and (claims := State.initial(cluster).claims):
             self._read(index, claims, class_key)
@@ -83,7 +86,7 @@ class Cards:
         return result
 
     def _read(self, index: DeviceIndex, claims: ClaimState, class_key: Callable[[int], Hashable]) -> None:
-        requests = self._requests(index, claims, class_key)
+        requests = self._requests(index, claims)
         selected = {
             key: [
                 [each.device for each in candidates(index.inventory.view(node), selection) if each.device]
@@ -124,13 +127,13 @@ class Cards:
             )
             is_local = all(n_nodes[d.id] == 1 for on_node in selected[id(request.selection)] for d in on_node)
             for pods in users:
-                if len(pods) == 1 or is_local:
-                    self.request_of[pods[0]] = number
-                    self.leader_of.update(dict.fromkeys(pods if len(pods) > 1 else (), pods[0]))
+                leader = min(pods, key=lambda pod: (-self._cluster.pods[pod].priority, pod))
+                self.request_of[leader] = number
+                self.leader_of.update(dict.fromkeys(pods if len(pods) > 1 else (), leader))
+                if is_local and len(set(map(class_key, pods))) == 1:
+                    self.followers.update(set(pods) - {leader})
 
-    def _requests(
-        self, index: DeviceIndex, claims: ClaimState, class_key: Callable[[int], Hashable]
-    ) -> dict[Alternative, list[list[int]]]:
+    def _requests(self, index: DeviceIndex, claims: ClaimState) -> dict[Alternative, list[list[int]]]:
         """Return the users of each new claim that is their only one, by its only request."""
         cluster, result = self._cluster, defaultdict(list)
         for key, pods in users_of_claims(cluster, index).items():
@@ -139,8 +142,7 @@ class Cards:
             if key in claims.allocations or not (is_only_claim and is_checked):
                 continue
             requests = [each for request in index.spec(key).requests for each in request.alternatives]
-            is_plain = len(requests) == 1 and not (requests[0].all_devices or requests[0].admin)
-            if is_plain and len(set(map(class_key, pods))) == 1:
+            if len(requests) == 1 and not (requests[0].all_devices or requests[0].admin):
                 result[requests[0]].append(pods)
         return result
 

@@ -146,10 +146,12 @@ def build_counters(problem: Problem, keys: TopologyKeys) -> list[DomainCounter]:
     return [*builder.anti_affinity(), *builder.host_ports(), *builder.spread(), *builder.affinity()]
 
 
-def follower_counters(leaders: Mapping[int, int]) -> Iterator[DomainCounter]:
+def follower_counters(problem: Problem, leaders: Mapping[int, int]) -> Iterator[DomainCounter]:
     """Keep the pods that use one claim on the node of their leader; see `shares`."""
     for followers, leader in leaders.items():
-        yield DomainCounter(Rule.AFFINITY, NODE_KEY, 0, [followers], [leader], _NO_NODES)
+        assert problem.devices is not None
+        necessary = problem.classes[leader].pod in problem.devices.exchangeable_leaders
+        yield DomainCounter(Rule.AFFINITY, NODE_KEY, 0, [followers], [leader], _NO_NODES, necessary=necessary)
 
 
 class _Pods(NamedTuple):

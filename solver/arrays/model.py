@@ -170,7 +170,7 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
         node_masks=regions.masks,
         shares=shares,
         keys=keys,
-        counters=[*build_counters(problem, keys), *follower_counters(shares.leaders)],
+        counters=[*build_counters(problem, keys), *follower_counters(problem, shares.leaders)],
         gangs=build_gangs(problem, keys) if groups_and_shares else Gangs(),
         costs=costs,
     )

@@ -5,8 +5,8 @@ as a bin within its node. A class is supported if it requests a fixed share of a
 each of its nodes its selector matches exactly the cards. The device requests of other classes are checked
 only by the filters.
 
-If equivalent pending pods use one claim, their leader (`DeviceProblem.claim_leaders`) takes the share, and
-its *followers* need it on their node. Exchanging two of those pods brings any plan into that form.
+If several pending pods use one claim, their leader (`DeviceProblem.claim_leaders`) takes the share, and
+its *followers* need it on their node. If they are equivalent, exchanging two gives any plan that form.
 
 The relaxation also describes devices with several capacities, such as memory and cores, by one `capacity` at
 a time. A class may then select only some of the cards, and counts with its smallest share.

@@ -83,13 +83,27 @@ def _bound_if_taken(m: MasterArrays, entry: int, dimension: int, width: int, uni
     return float(m.entry_values[entry, ENTRY_PROFIT] + m.profit_table[row * width + free])
 
 
-def _offer(m: MasterArrays, count: int, best_profit: float) -> float:
+def _repeats_card(m: MasterArrays, last: int) -> bool:
+    """Whether the decisions up to `last` put more parts of an item on one card than it has pods."""
+    n_equal, skip = 0, NONE  # equal entries have the same `ENTRY_SKIP`
+    while last != NONE:
+        item = m.entries[last, ENTRY_ITEM]
+        if m.entries[last, ENTRY_TAKEN] and item != NONE and m.entry_values[last, ENTRY_AMOUNT] > 0:
+            n_equal = n_equal + 1 if m.entries[last, ENTRY_SKIP] == skip else 1
+            skip = m.entries[last, ENTRY_SKIP]
+            if n_equal > m.items[item, TAKEN] > 0:
+                return True
+        last = m.entries[last, ENTRY_PREVIOUS]
+    return False
+
+
+def _offer(m: MasterArrays, count: int, last: int, best_profit: float) -> float:
     """Store the pattern of the pods that have all their parts, if it is the best; return the best profit."""
     profit = 0.0
     for item in m.order[:count]:
         profit += m.items[item, TAKEN] * m.item_values[item, PROFIT]
     m.scalars[WORK] += count // 4
-    if profit <= best_profit * (1 + ROUNDING):
+    if profit <= best_profit * (1 + ROUNDING) or (not m.may_repeat_card and _repeats_card(m, last)):
         return best_profit
     length = 0
     for item in m.order[:count]:
@@ -112,7 +126,7 @@ def _search(
     while entry != NONE or last != NONE:
         m.scalars[WORK] += _WORK_PER_BRANCH
         if entry == n_entries:
-            best_profit, entry = _offer(m, count, best_profit), NONE
+            best_profit, entry = _offer(m, count, last, best_profit), NONE
             continue
         if entry != NONE:
             if_taken = profit + _bound_if_taken(m, entry, dimension, width, unit)

@@ -20,6 +20,7 @@ from .integer_form import IntegerForm, count_pairs
 from .master import dot
 from .pattern_program import PatternProgram, patterns_of_counts
 from .rounding import counts_of, from_patterns
+from .rules import classes_with_omitted_rules
 from .slots import SlotSizes
 from .spread_minima import SpreadMinima
 
@@ -41,6 +42,12 @@ _FREE_NODES: Final = (450, 250, 100_000, 0, 120, 0, 0)
 _FREE_AT_RANDOM: Final = 0.3
 # A node serves mainly gangs if they are this share of the variables that may use it.
 _MIN_GANG_SHARE: Final = 0.15
+# The nodes of rigid pods are freed only in one of this many turns, if the others are at least this share.
+_UNRESTRICTED_TURN: Final = 5
+_MIN_FLEXIBLE_SHARE: Final = 0.4
+# Branching closes a gap up to this size, or one of which the gangs cause at least this share.
+_SMALL_GAP: Final = 6
+_MIN_GANG_GAP: Final = 0.25
 # The turns that a pool skips after a program on all its nodes.
 _REST_WHEN_SOLVED: Final = 2
 # The nodes that CP-SAT gets at first, and at least.
@@ -96,6 +103,7 @@ class IntegerPrograms:
         self._prices: dict[int, list[FloatVector]] = defaultdict(list)  # by tier, for its cuts
         self.has_gangs = any(label.kind == "members" for label in program.row_labels)
         self._gang_domain = _gang_domains(model, program)
+        self.gang_share = float((self._gang_domain >= 0)[program.type_of_node].mean())  # of the nodes
         self._branched = (self._gang_domain >= 0) | (self._gang_domain.max() < 0)
 
     @cached_property
@@ -123,9 +131,17 @@ class IntegerPrograms:
         return master.patterns_of(*counts_of(self._model, self._program, plan))
 
     def improve(
-        self, master: PatternMaster, costs: Sequence[int], plan: Assignment, deadline: Deadline
+        self,
+        master: PatternMaster,
+        costs: Sequence[int],
+        plan: Assignment,
+        pinned: set[int],
+        deadline: Deadline,
     ) -> Assignment | None:
-        """Solve the next pool's program; return an assignment that it takes for cheaper than the plan."""
+        """Solve the next pool's program; return an assignment that it takes for cheaper than the plan.
+
+        `pinned` has the classes that local search would put back on their nodes.
+        """
         given = tuple(costs[:-1])
         pool = min(self._pools, key=lambda pool: pool.turns[given])
         turn = pool.turns[given]
@@ -133,11 +149,13 @@ class IntegerPrograms:
         patterns = self._patterns(master, plan)
         nodes = self._by_waste(master, patterns)
         nodes = nodes[pool.types[patterns.node_type[nodes]]]
+        closed: list[int] = []
+        if not pool.has_gangs and turn % _UNRESTRICTED_TURN < _UNRESTRICTED_TURN - 1:
+            nodes, closed = self._without_pods(nodes, plan, self._rigid_classes | pinned)
         n_exact = min(pool.exact_nodes(master.tier), len(nodes))
         n_free = n_exact if pool.has_gangs else max(n_exact, _FREE_NODES[turn % len(_FREE_NODES)])
-        program = PatternProgram(
-            master, patterns, self._free_nodes(pool, nodes, n_free), costs[-1] - 1, self._minima, self._random
-        )
+        is_free = self._free_nodes(pool, nodes, n_free)
+        program = PatternProgram(master, patterns, is_free, costs[-1] - 1, self._minima, self._random, closed)
         if pool.has_gangs:
             solution, is_complete = program.solve_directly(min(_SECONDS, deadline.remaining))
         else:
@@ -151,6 +169,19 @@ class IntegerPrograms:
         if solution is None and not pool.has_gangs:
             solution = program.rounded(deadline)
         return None if solution is None else from_patterns(self._model, master, solution, plan)
+
+    @cached_property
+    def _rigid_classes(self) -> set[int]:
+        """The pods that the LP would move in ways that no plan can: it splits gangs, and omits some rules."""
+        members = (counter.matching for counter in self._model.gangs.counters)
+        return classes_with_omitted_rules(self._model).union(*members)
+
+    def _without_pods(self, nodes: Ints, plan: Assignment, classes: set[int]) -> tuple[Ints, list[int]]:
+        """Return the nodes that have no pod of some classes, and their variables; unless too few remain."""
+        variables = [j for j, members in enumerate(self._program.classes) if not classes.isdisjoint(members)]
+        items = self._model.items_of(sorted(classes.union(*(self._program.classes[j] for j in variables))))
+        others = nodes[~np.isin(nodes, plan.nodes[items])]
+        return (others, variables) if len(others) >= _MIN_FLEXIBLE_SHARE * len(nodes) else (nodes, [])
 
     def _by_waste(self, master: PatternMaster, plan: Columns) -> Ints:
         """Return the nodes in a random order, in which those with wasteful patterns tend to come first."""
@@ -183,11 +214,11 @@ class IntegerPrograms:
         types, patterns, cuts = self._branched, self._patterns(master, plan), []
         is_outside = ~types[patterns.node_type]
         if is_outside.any():
-            self._find_prices(
-                master,
-                PatternProgram(master, patterns, is_outside, costs[-1], self._minima, self._random).master,
-                deadline,
-            )
+            program = PatternProgram(master, patterns, is_outside, costs[-1], self._minima, self._random)
+            self._find_prices(master, program.master, deadline)
+            gap = costs[-1] - master.objective
+            if gap > _SMALL_GAP and program.master.cost - master.objective < _MIN_GANG_GAP * gap:
+                return None, None, True
             cuts = self._cuts(master, deadline)
         form = IntegerForm(master.tier_program, costs, types, cuts)
         bound, counts, is_complete = form.solve(min(seconds, deadline.remaining), self._seed())

@@ -18,7 +18,7 @@ from .master import FEW_SWEEPS, MIN_VIOLATION_PRICE, Master, dot
 from .master_arrays import MAX_DUAL
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
 
     from ...framework.definitions.arrays import Ints
     from ..deadline import Deadline
@@ -143,11 +143,18 @@ class PatternMaster(Master):
         other.upper, other.prices, other.free_values = m.upper, m.price, m.value
         return other
 
-    def restricted(self, freed: Columns, fixed: Columns) -> PatternMaster:
-        """Return a copy in which some of a plan's patterns are fixed, and its others are columns."""
+    def restricted(self, freed: Columns, fixed: Columns, closed: Sequence[int]) -> PatternMaster:
+        """Return a copy in which some of a plan's patterns are fixed, and its others are columns.
+
+        The `closed` pending variables get no further pods.
+        """
         other = self.copy()
         other.columns, other._penalty = other.columns.joined(freed), _DIVE_PENALTY  # noqa: SLF001
         other.fix(fixed)
+        if len(variables := np.array(closed, dtype=np.int64)):
+            other.fix_variables(self.program.first_absent + variables, other.upper[variables].astype(float))
+            other.upper[variables] = 0
+            other.fix(fixed.select(variables[:0]))  # takes them out of the columns
         return other
 
     @property

@@ -21,7 +21,7 @@ from .rounding import spread_over_nodes
 from .slots import SlotColumns
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from ...framework.definitions.arrays import Bools, Ints
     from ..deadline import Deadline
@@ -68,10 +68,11 @@ class PatternProgram:
         max_cost: int,
         minima: SpreadMinima,
         random: np.random.Generator,
+        closed: Sequence[int] = (),
     ) -> None:
         self._freed, self._fixed = plan.select(np.flatnonzero(is_free)), plan.select(np.flatnonzero(~is_free))
         self._freed.weight[:] = _FREED_WEIGHT * (not is_free.all())
-        self.master = master.restricted(self._freed, self._fixed)
+        self.master = master.restricted(self._freed, self._fixed, closed)
         self._max_cost, self._random = max_cost, random
         # A dive changes these, but the program keeps the slots of its patterns open.
         self._n_kept, self._limits = len(self._fixed.block), self.master.row_limits.copy()

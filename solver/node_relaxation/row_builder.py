@@ -22,7 +22,7 @@ from ..arrays.costs import FORBIDDEN_TIER
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import MaskTable
 from .dimensions import relevant_dimensions
-from .rules import ceilings, possible_nodes
+from .rules import ceilings, classes_with_omitted_rules, possible_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable
@@ -99,6 +99,7 @@ class RowBuilder:
         )
         self.dimensions = relevant_dimensions(model, self.mask_of_class, np.array(self.mask_table.masks))
         self.rule_links = self._rule_links()
+        self._unmerged = classes_with_omitted_rules(model) if model.is_round else set()
         self.gang_keys: dict[int, int] = {}
         self.supporters: dict[int, tuple[int, int]] = {}
 
@@ -138,6 +139,8 @@ class RowBuilder:
 
     def signature(self, cls: int) -> Hashable:
         """Return a value that is equal for pod classes that the rows so far cannot tell apart."""
+        if cls in self._unmerged:  # a solution could not say which of the merged pods it means
+            return cls
         model, demand = self.model, self.dimensions.demand[cls].tobytes()
         constraints = tuple(self.terms[cls]), tuple(self.rule_links[cls]), self.supporters.get(cls)
         preempts = model.problem.classes[cls].preempts

@@ -160,6 +160,12 @@ def affinities(model: ArrayModel) -> Iterator[Affinity]:
                 yield Affinity(counter, matching, _to_nodes(model, counter.key, has_match, outside=True))
 
 
+def classes_with_omitted_rules(model: ArrayModel) -> set[int]:
+    """Return the classes under a hard rule that local search has, and the relaxation lacks."""
+    counters = (each for each in model.counters if not (each.necessary or each.soft))
+    return {k for each in counters for k in (*each.carriers, *each.matching)}
+
+
 def possible_nodes(model: ArrayModel, limits: Sequence[Ceiling]) -> list[Bools]:
     """Return each pod class's feasible nodes, without the domains in which no plan can place it.
 

@@ -148,6 +148,10 @@ class RelaxedRound(RelaxedProblem):
             return best.assignment
         return assignment_of(self._local.model, self.state.incumbent.best)
 
+    def pinned_classes(self) -> set[int]:
+        """Return those of local search."""
+        return set(self._local.pinned.nonzero()[0].tolist())
+
     def add_bound(self, tier: int, cost: int, source: Source) -> None:
         """Record a lower bound on a tier's cost in the array model."""
         state = self.state

@@ -198,16 +198,13 @@ class Patterns(RelaxedMethod):
         return object() if self.state.tally(self.name).plans else self
 
     def _solution(self, tier: int) -> Assignment | None:
-        costs, plan, relaxation = (
-            self._problem.costs(tier),
-            self._problem.assignment(tier),
-            self._relaxation(tier),
-        )
+        costs, plan = self._problem.costs(tier), self._problem.assignment(tier)
+        relaxation = self._relaxation(tier)
         if (master := relaxation.solved_master(costs[:-1])) is None:
             return None
         programs, deadline = relaxation.integer_programs, self.state.deadline.fraction(_PROGRAM_SHARE)
         with search_lock_released():
-            return programs.improve(master, costs, plan, deadline)
+            return programs.improve(master, costs, plan, self._problem.pinned_classes(), deadline)
 
 
 class IntegerProgram(RelaxedMethod):
@@ -244,11 +241,8 @@ class IntegerProgram(RelaxedMethod):
 
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Prove that the plan is optimal in the tier, or find a better one."""
-        costs, plan, relaxation = (
-            self._problem.costs(tier),
-            self._problem.assignment(tier),
-            self._relaxation(tier),
-        )
+        costs, plan = self._problem.costs(tier), self._problem.assignment(tier)
+        relaxation = self._relaxation(tier)
         if (master := relaxation.solved_master(costs[:-1])) is None:
             return True
         state, above, programs = self.state, self.state.costs[:tier], relaxation.integer_programs
@@ -260,4 +254,7 @@ class IntegerProgram(RelaxedMethod):
         if bound is not None:
             self._add_bound(tier, costs[:-1], bound, Source.INTEGER_FORM)
         self._adopt(tier, solution)
-        return not complete or (programs.has_gangs and self._turns[above] < _CUT_TURNS)
+        if programs.gang_share:  # until it gains, it gets only the gangs' share of its time
+            has_gained = state.turn.gains or state.tally(self.name).gains
+            self.time_weight = self._share * (1 if has_gained else programs.gang_share)
+        return not complete or (programs.has_gangs and bound is not None and self._turns[above] < _CUT_TURNS)

@@ -51,6 +51,10 @@ class RelaxedProblem(ABC):
         them.
         """
 
+    def pinned_classes(self) -> set[int]:
+        """Return the classes of the model that `adopt` leaves as they are."""
+        return set()
+
     @abstractmethod
     def add_bound(self, tier: int, cost: int, source: Source) -> None:
         """Record a lower bound on a tier's cost in the model, given `costs` above it."""

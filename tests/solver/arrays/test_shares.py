@@ -124,3 +124,10 @@ def test_bound_lets_a_request_repeat_a_card_only_if_the_release_does(version, bo
 def test_packing_backtracks_if_best_fit_fails():
     assert pack([10, 10], [(size, 1) for size in (5, 4, 3, 3, 3, 2)]) == [1, 2, 1, 2, 2, 1]
     assert pack([10, 10], [(6, 2), (5, 1)]) is None
+
+
+def test_different_pods_with_one_claim_are_placed_on_one_node():
+    pairs = [users_of_share([f"p{k}a", f"p{k}b"], "600", 0) for k in range(2)]
+    pairs = [[first.req(cpu="2"), *others] for first, *others in pairs]
+    small = [pod_with_share(f"a{k}", "400", cpu="100m") for k in range(2)]
+    assert placements(round_of(gpu_node("x", "1000"), gpu_node("y", "1000"), *small, *pairs)) == [(6, 6)]

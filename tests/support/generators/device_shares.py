@@ -125,4 +125,6 @@ def tiny_common_claims(seed):
         names = [f"p{k}a", f"p{k}b"][: 1 if k else rng.randint(1, 2)]
         milli, cpu = rng.choice(("200", "400", "600", "800")), rng.choice(("500m", "1"))
         parts.append(users_of_share(names, milli, rng.choice((10, 20)), count=rng.choice((1, 1, 2)), cpu=cpu))
+        if rng.random() < 0.4:  # the users differ
+            parts[-1][0] = parts[-1][0].priority(rng.choice((10, 20))).req(cpu="2")
     return round_of(*parts)
