@@ -30,6 +30,7 @@ from .notes import (
     conditions_for_new_nodes,
     conditions_for_scenario,
     conditions_on,
+    merged_conditions,
     with_notes_and_conditions,
 )
 from .observer import observer, progress_arguments
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
     from ..models.kubernetes.label_selectors import CompiledSelector
     from ..models.moves import MoveOptions
+    from ..models.plan_model import VerdictCondition
     from ..models.results.consolidation import Consolidation
     from ..models.results.drain import Drain
     from ..models.results.provision import Provision
@@ -48,6 +50,7 @@ if TYPE_CHECKING:
     from ..models.results.suggest import SuggestDocument
     from ..models.results.what_if import WhatIf
     from ..models.snapshot import Snapshot
+    from ..planners.diagnosis.drain_fixes.attempt import Attempt
     from ..solver.options import ProgressCallback
 
 MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
@@ -227,7 +230,8 @@ def drain(
     if answer.verdict != "possible" and not answer.stats.interrupted:
         from ..planners.diagnosis.drain_fixes.search import with_drain_fixes
 
-        answer = with_drain_fixes(answer, snapshot, request, options, timetable, observer(progress).watch)
+        watch = observer(progress).watch
+        answer = with_drain_fixes(answer, snapshot, request, options, timetable, watch, _conditions_after_fix)
     return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 
@@ -409,6 +413,21 @@ def consolidate(
     )
     answer = with_notes_and_conditions(answer, (), conditions)
     return _applicable_advice(answer, cluster, timetable, (*cluster.notes, *notes, *pool_rules.notes()))
+
+
+def _conditions_after_fix(attempt: Attempt) -> tuple[VerdictCondition, ...]:
+    """Return the conditions that `drain` would list after a fix, and those of the fix's new nodes."""
+    from ..planners.disruption.new_pods import pending_pod_conditions
+
+    answer, snapshot = attempt.answer, attempt.snapshot
+    return merged_conditions(
+        (
+            *conditions_for_moves(answer, snapshot),
+            *pending_pod_conditions(snapshot),
+            *answer.conditions,
+            *(conditions_for_new_nodes(snapshot) if attempt.new_nodes else ()),
+        )
+    )
 
 
 def _advice_on_running_pods(

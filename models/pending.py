@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 from .fact_rules import FactRule
-from .plan_model import DocumentModel, PlanModel, SparseModel
+from .plan_model import DocumentModel, PlanModel, SparseModel, VerdictCondition
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -173,7 +173,7 @@ class Fix(PlanModel):
     """A change for `subject`, after which kube-scheduler `places` so many of a cause's pods.
 
     `partial` is true if the input lacks pods that may hold the capacity. Only an unconfirmed change
-    has `stalls`.
+    has `stalls`. `conditions` are those that the change adds to the answer's.
     """
 
     subject: str
@@ -183,6 +183,7 @@ class Fix(PlanModel):
     kubectl: tuple[str, ...] = ()
     partial: bool = False
     stalls: tuple[Stall, ...] = ()
+    conditions: tuple[VerdictCondition, ...] = ()
 
 
 class PendingCause(SparseModel):

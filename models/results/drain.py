@@ -7,7 +7,7 @@ from typing import Literal
 from ..moves import Batch, MoveStep
 from ..pending import PendingCause, SuggestedStep
 from ..plan import Exposure
-from ..plan_model import PlanModel
+from ..plan_model import PlanModel, VerdictCondition
 from .execution import MoveAnswer
 
 Verdict = Literal["possible", "impossible", "undecided"]
@@ -116,7 +116,7 @@ class DrainFix(PlanModel):
     """Changes of the cluster or the options after which the whole drain was planned again, and is possible.
 
     That drain leaves the unmovable pods `staying`, and `waits` pods wait for their node to return. It may
-    also work `in_name_order`, and is `conditional` if it has conditions.
+    also work `in_name_order`, and is `conditional` if it has `conditions`.
     """
 
     steps: tuple[SuggestedStep, ...]
@@ -124,6 +124,7 @@ class DrainFix(PlanModel):
     staying: tuple[str, ...] = ()
     waits: int = 0
     conditional: bool = False
+    conditions: tuple[VerdictCondition, ...] = ()
 
 
 class Stage(PlanModel):

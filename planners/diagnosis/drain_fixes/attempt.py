@@ -16,6 +16,7 @@ from ..suggest.rollout_trial import try_rollouts
 if TYPE_CHECKING:
     from ....models.inputs.changes import Change, ChangedCluster
     from ....models.pending import SuggestedStep
+    from ....models.plan_model import VerdictCondition
     from ....models.results.drain import Drain
     from ....models.snapshot import Snapshot
     from ....solver.deadline import Deadline
@@ -69,15 +70,16 @@ class Attempt:
             raise KeyboardInterrupt
         return Attempt(snapshot, options, answer, steps, new_nodes)
 
-    def fix(self) -> DrainFix:
-        """Describe an attempt that succeeds."""
+    def fix(self, conditions: tuple[VerdictCondition, ...]) -> DrainFix:
+        """Describe an attempt that succeeds under some conditions."""
         answer = self.answer
         return DrainFix(
             steps=self.steps,
             in_name_order=answer.in_name_order.finished,
             staying=tuple(pod.pod for pod in answer.staying if pod.remedy),
             waits=answer.waits,
-            conditional=bool(answer.conditions),
+            conditional=bool(conditions),
+            conditions=conditions,
         )
 
 

@@ -22,15 +22,18 @@ from .proposals import OPTION, for_closed_budgets, for_unmovable_pods, for_waiti
 from .stuck import for_stranded_pods, stuck_round
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Callable, Iterable, Iterator
 
     from ....models.pending import SuggestedStep
+    from ....models.plan_model import VerdictCondition
     from ....models.progress import ProgressListener
     from ....models.results.drain import Drain, DrainFix
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
     from ....solver.timetable import Timetable
     from ...disruption.moves.task import DrainOptions
+
+    ConditionsOf = Callable[[Attempt], tuple[VerdictCondition, ...]]
 
 _MAX_FIXES: Final = 3
 _MAX_ATTEMPTS: Final = 40
@@ -47,11 +50,17 @@ def with_drain_fixes(
     search: SolveOptions,
     timetable: Timetable,
     watch: ProgressListener,
+    conditions_of: ConditionsOf,
 ) -> Drain:
-    """Return a blocked drain's answer with the fixes that are found in the remaining time."""
+    """Return a blocked drain's answer with the fixes that are found in the remaining time.
+
+    `conditions_of` returns all conditions of a successful attempt, of which the planner knows only some.
+    """
     start = monotonic()
     deadline = min(timetable.before_output, Deadline.after(_TIME_SHARE * timetable.time_limit))
-    fix_search = _FixSearch(search, deadline, _ATTEMPT_INDEXINGS * timetable.indexing_seconds, watch)
+    fix_search = _FixSearch(
+        search, deadline, _ATTEMPT_INDEXINGS * timetable.indexing_seconds, watch, conditions_of
+    )
     has_finished = False
     with Interruption() as interruption, suppress(OutOfTime), deadline.enforced():
         fix_search.extend(Attempt(snapshot, options, answer))
@@ -66,10 +75,16 @@ class _FixSearch:
     """A depth-first search that collects `fixes`. It raises `OutOfTime` if a further attempt does not fit."""
 
     def __init__(
-        self, search: SolveOptions, deadline: Deadline, attempt_seconds: float, watch: ProgressListener
+        self,
+        search: SolveOptions,
+        deadline: Deadline,
+        attempt_seconds: float,
+        watch: ProgressListener,
+        conditions_of: ConditionsOf,
     ) -> None:
         self._search, self._deadline, self._watch = search, deadline, watch
         self._attempt_seconds = attempt_seconds
+        self._conditions_of = conditions_of
         self._n_attempts = 0
         self._stuck = cache(partial(stuck_round, deadline=deadline))
         self.fixes: list[DrainFix] = []
@@ -80,7 +95,7 @@ class _FixSearch:
         unfinished = []
         for following in self._following(attempt):
             if following.succeeds:
-                fix = following.fix()
+                fix = following.fix(self._conditions_of(following))
                 self.fixes = [*(each for each in self.fixes if not _supersedes(fix, each)), fix]
             else:
                 unfinished.append(following)

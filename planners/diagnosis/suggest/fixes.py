@@ -34,6 +34,8 @@ if TYPE_CHECKING:
 
     from ....framework.index.podinfo import PodInfo
     from ....models.pending import PendingCause
+    from ....models.plan import Plan
+    from ....models.plan_model import VerdictCondition
     from ....models.progress import ProgressListener
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
@@ -171,5 +173,14 @@ def _placing(
             kubectl=kubectl_lines(question.snapshot, runner.change_set(steps)),
             partial=bool(open_gaps(question.snapshot, "pods")),
             stalls=rollouts.stalls if rollouts else (),
+            conditions=_added_conditions(before, after),
         )
         yield _Placing(fix, not (rollouts.stalls if rollouts else workloads))
+
+
+def _added_conditions(before: Plan, after: Plan) -> tuple[VerdictCondition, ...]:
+    """Return the conditions that are new after a change, or that concern further pods."""
+    known = {each.cause: set(each.pods) for each in before.conditions}
+    return tuple(
+        each for each in after.conditions if each.cause not in known or set(each.pods) - known[each.cause]
+    )

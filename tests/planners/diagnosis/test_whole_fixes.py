@@ -75,6 +75,15 @@ def test_rolling_drain_is_advised_alone_only_if_the_pdb_lets_all_pods_wait(allow
     assert fixes[-1].waits == 2
 
 
+def test_fix_has_the_conditions_of_the_drain_that_follows_it():
+    objects = (*PINNED, budget(maxUnavailable=2), pod("shop/untried", owner="other"))
+    blocked = drain(*objects)
+    fix = blocked.answer.fixes[-1]
+    assert fix.conditional
+    assert fix.conditions == drain(*objects, rolling=1).conditions
+    assert f"node is back; conditional: {fix.conditions[0].cause}" in " ".join(str(blocked).split())
+
+
 @pytest.mark.slow
 def test_spread_that_counts_the_cordoned_node_needs_its_policy_or_two_nodes():
     text = str(drain(*deployment("aabb", **spread(HOST)), budget(maxUnavailable=1)))
@@ -164,3 +173,13 @@ def test_change_whose_rollout_lacks_the_time_is_something_to_check(monkeypatch):
     text = str(ks.pending(snapshot, **SEARCH))
     assert "check (unconfirmed): request 4 cpu" in text
     assert "fix:" not in text
+
+
+def test_fix_of_a_pending_pod_names_the_condition_that_it_adds():
+    victim = pod("shop/low", "a", owner="low", cpu="4")
+    urgent = pod("shop/urgent", cpu="4", priority=9, nodeSelector={ZONE: "north"})
+    result = ks.pending(snapshot_of([node("a"), victim, urgent]), **SEARCH)
+    [cause] = result.to_dict()["causes"]
+    [condition] = next(fix for fix in cause["fixes"] if fix["evicted"])["conditions"]
+    assert condition["cause"] not in {each.cause for each in result.conditions}
+    assert f"conditional: {condition['cause']}" in " ".join(str(result).split())
