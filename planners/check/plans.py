@@ -40,6 +40,7 @@ if TYPE_CHECKING:
 
 
 _EVERY_STEP: Final = "every step passes every filter"
+_STATED_PLAN: Final = "the steps form the stated plan"
 
 
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
@@ -53,7 +54,10 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
         if prefer == "pack" and (rest := _without_old_pack_tier(cluster, plan)):
             detail = "it counts nodes that run only DaemonSet or terminating pods, as releases up to 0.3 did"
             return [*check_plan(snapshot, rest), Finding("the tier pack", None, detail)]
-        refuted = Finding(_refuted_claim(cluster, plan, prefer), False, str(error))
+        claim = _refuted_claim(cluster, plan, prefer)
+        # A plan's lists and values follow from its steps and the input, so either may be at fault.
+        detail = f"either the input has changed, or {error}" if claim == _STATED_PLAN else str(error)
+        refuted = Finding(claim, False, detail)
         findings = [refuted] if refuted.claim == _EVERY_STEP else [replayed, refuted]
         return [*findings, *_check_bounds(cluster, plan, prefer), _unchecked_fields(plan)]
     return [
@@ -93,7 +97,7 @@ def _refuted_claim(cluster: Cluster, plan: Plan, prefer: str) -> str:
     with suppress(ReplayFailure):
         if replay_moves(cluster, moves_of(cluster, plan), chosen_devices(cluster, plan)).error:
             return claim
-        claim = "the steps form the stated plan"
+        claim = _STATED_PLAN
         unbounded = tuple(tier.model_copy(update={"bound": None, "proven": False}) for tier in plan.tiers)
         replay(cluster, plan.model_copy(update={"tiers": unbounded, "status": "FEASIBLE"}), prefer)
         claim = "the bounds agree with the values, the proven flags and the status"

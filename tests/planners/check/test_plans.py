@@ -76,3 +76,10 @@ def test_certificate_for_a_round_without_nodes_is_invalid():
     assert [each.explanation for each in findings if each.holds is False] == [
         "invalid certificate: the tier has no bound that a certificate can prove"
     ]
+
+
+def test_mismatch_names_a_changed_input_as_a_possible_cause():
+    plan = solve(cluster(ONE_NODE, POD.times(2)), OPTIONS)
+    finding = check_plan(cluster(ONE_NODE, POD.times(3)), plan)[1]
+    assert finding.holds is False
+    assert finding.detail.startswith("either the input has changed, or ")
