@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import inspect
-import re
 from collections.abc import Sequence  # noqa: TC003 - `with_search_keywords` reads the annotations
 from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any, Final, TypedDict, TypeVar, get_type_hints
 
-from ..models.errors import KubestowError
+from ..models.errors import KubestowError, OptionError
 from ..models.eviction_limits import EvictionLimits
 from ..solver.options import SolveOptions
 
@@ -84,10 +83,8 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> Sol
         raise KubestowError("methods: only solve, compare and studies support it; omit it")
     try:
         return SolveOptions(**search)
-    except KubestowError as error:  # Name the keyword, not the command-line flag.
-        raise KubestowError(
-            re.sub(r"--([a-z-]+)", lambda flag: flag[1].replace("-", "_"), str(error))
-        ) from None
+    except OptionError as error:  # Name the keyword, not the command-line flag.
+        raise OptionError(error.keyword, error.problem) from None
 
 
 def usable_options(search: Mapping[str, Any]) -> SolveOptions:

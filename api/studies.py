@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Unpack
 
 from ..models.errors import KubestowError
+from ..models.notes import Note
 from .arguments import require_list
 from .clusters import Cluster, cluster_from, weighted
 from .notes import with_notes_and_conditions
@@ -167,7 +168,7 @@ class Study:
         with UserCode(batch.PROGRAM, self._functions).extended(definition.extensions):
             table, contents = batch.tabulate(definition, supplied, self.options, watch, interrupted, into)
             clusters = [row for row in rows.values() if isinstance(row, Cluster)]
-            notes = [f"{c.name}: {note.removeprefix(f'{c.name}: ')}" for c in clusters for note in c.notes]
+            notes = [Note.of(note).with_source(c.name) for c in clusters for note in c.notes]
             conditions = (item for row in table.instances for item in row.conditions or ())
             return Studied(with_notes_and_conditions(table, notes, conditions), contents)
 

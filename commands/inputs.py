@@ -426,7 +426,7 @@ def log_loaded(snapshot: Snapshot) -> None:
 def write_notes(name: str, notes: Iterable[str]) -> None:
     """Write an input's notes to stderr."""
     for line in notes:
-        note(Note.of(line).with_prefix("" if line.startswith(f"{name}: ") else f"{name}: "))
+        note(Note.of(line).with_source(name))
 
 
 def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:

@@ -47,6 +47,11 @@ class OptionError(KubestowError):
         self.problem = problem
         super().__init__(f"{option}: {problem}")
 
+    @property
+    def keyword(self) -> str:
+        """The option's name in Python, such as `time_limit` for `--time-limit`."""
+        return self.option.lstrip("-").replace("-", "_")
+
     def __reduce__(self) -> tuple[Any, ...]:
         """Pickle both parts; by default the constructor would get only the joined line."""
         return type(self), (self.option, self.problem), self.__dict__

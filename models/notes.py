@@ -13,17 +13,20 @@ class Note(str):
     """A note's text with its kind. Documents keep only the text.
 
     `brief` is a shorter form if it may be long, and `uncounted` the text without any count that changes.
+    `source` is the input that the text names at its start, if any.
     """
 
-    __slots__ = ("brief", "kind", "uncounted")
+    __slots__ = ("brief", "kind", "source", "uncounted")
     kind: NoteKind
     brief: str
     uncounted: str
+    source: str | None
 
     def __new__(cls, text: str, kind: NoteKind = "warning", brief: str = "", uncounted: str = "") -> Note:
         """Make a note."""
         note = super().__new__(cls, text)
         note.kind, note.brief, note.uncounted = kind, brief or str(text), uncounted or str(text)
+        note.source = None
         return note
 
     @classmethod
@@ -39,6 +42,14 @@ class Note(str):
     def with_prefix(self, prefix: str) -> Note:
         """Return it with some words in front."""
         return Note(prefix + self, self.kind, prefix + self.brief, prefix + self.uncounted)
+
+    def with_source(self, source: str) -> Note:
+        """Return it with the name of its input in front, unless it has that already."""
+        if source == self.source:
+            return self
+        note = self.with_prefix(f"{source}: ")
+        note.source = source
+        return note
 
 
 class Unmodelled(str):

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from ..models.cpus import available_cpus
-from ..models.errors import KubestowError
+from ..models.errors import OptionError
 from ..models.eviction_limits import EvictionLimits
 from ..models.search_methods import option_name, parse_methods
 from ..models.tiers import PREFERENCES
@@ -89,21 +89,21 @@ class SolveOptions:
     def __post_init__(self) -> None:
         object.__setattr__(self, "methods", parse_methods(self.methods))
         if not self.time_limit > 0:
-            raise KubestowError(f"--time-limit: {self.time_limit} is not a positive number of seconds")
+            raise OptionError("--time-limit", f"{self.time_limit} is not a positive number of seconds")
         if self.work_limit is not None and not self.work_limit > 0:
-            raise KubestowError(f"--work-limit: {self.work_limit} is not a positive number")
+            raise OptionError("--work-limit", f"{self.work_limit} is not a positive number")
         if self.workers < 1:
-            raise KubestowError(f"--workers: {self.workers} is not a positive number")
+            raise OptionError("--workers", f"{self.workers} is not a positive number")
         if self.workers > MAX_WORKERS:
-            raise KubestowError(f"--workers: {self.workers} is more than {MAX_WORKERS}")
+            raise OptionError("--workers", f"{self.workers} is more than {MAX_WORKERS}")
         if not 0 <= self.seed < 2**31:
-            raise KubestowError(f"--seed: {self.seed} is not between 0 and {2**31 - 1}")
+            raise OptionError("--seed", f"{self.seed} is not between 0 and {2**31 - 1}")
         if self.prefer not in PREFERENCES:
-            raise KubestowError(f"--prefer: '{self.prefer}' is not one of {', '.join(PREFERENCES)}")
+            raise OptionError("--prefer", f"'{self.prefer}' is not one of {', '.join(PREFERENCES)}")
         if self.engine not in ENGINES:
-            raise KubestowError(f"--engine: '{self.engine}' is not one of {', '.join(ENGINES)}")
+            raise OptionError("--engine", f"'{self.engine}' is not one of {', '.join(ENGINES)}")
         if self.dask is not None and self.engine != "dask":
-            raise KubestowError("--dask requires --engine dask")
+            raise OptionError("--dask", "only the dask engine uses it; set the engine to dask")
 
 
 @dataclass(frozen=True)

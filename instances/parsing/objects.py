@@ -298,7 +298,7 @@ class Objects:
             item = default_pod(item)
         check(item, file, stored=stored)
         self.timestamps.scan(raw)
-        has_unknown_fields = not is_known and self.unknown.scan(model, raw, lambda: f"{file}: {title(item)}")
+        has_unknown_fields = not is_known and self.unknown.scan(model, raw, file, lambda: title(item))
         if has_unknown_fields and isinstance(item, KubeObject):
             raw = with_kubernetes_fields(model, raw)
             item = item.model_copy(update={"metadata": read(type(item), raw, file).metadata})

@@ -19,6 +19,7 @@ from ...models.kubernetes.custom import CustomPart
 from ...models.kubernetes.custom_workloads import upstream_path
 from ...models.kubernetes.resource_api import Device
 from ...models.kubernetes.upstream_fields import ENUMERATIONS, UNREAD_FIELDS
+from ...models.notes import Note
 
 _MAX_NOTES: Final = 5
 _MISSPELT: Final = 0.85  # similarity from which an unread field of a custom resource is reported
@@ -47,9 +48,11 @@ class UnknownFields:
 
     def __init__(self) -> None:
         self._count: Counter[tuple[str, str]] = Counter()
-        self._first: dict[tuple[str, str], tuple[str, UnknownField]] = {}
+        self._first: dict[tuple[str, str], tuple[str, str, UnknownField]] = {}
 
-    def scan(self, model: type[BaseModel], raw: Mapping[str, Any], title: Callable[[], str]) -> bool:
+    def scan(
+        self, model: type[BaseModel], raw: Mapping[str, Any], file: str, title: Callable[[], str]
+    ) -> bool:
         """Check an object that a model reads, and return whether it has unknown fields; `title` names it."""
         unknown = list(unknown_fields(model, raw))
         for unknown_field in unknown:
@@ -59,6 +62,7 @@ class UnknownFields:
             self._count[kind] += 1
             if self._count[kind] == 1:
                 self._first[kind] = (
+                    file,
                     title(),
                     unknown_field._replace(path=upstream_path(raw, unknown_field.path)),
                 )
@@ -66,12 +70,13 @@ class UnknownFields:
 
     def notes(self) -> list[str]:
         """Return a line for each unknown field, the most frequent first, and how many more there are."""
-        lines = []
+        lines: list[str] = []
         for kind, number in self._count.most_common(_MAX_NOTES):
-            where, unknown_field = self._first[kind]
+            file, title, unknown_field = self._first[kind]
             repeats = "" if number == 1 else f" (and {number - 1} more like it)"
             hint = f"; did you mean {unknown_field.nearest}?" if unknown_field.nearest else ""
-            lines.append(f"{where}: {unknown_field.path}: unknown field ignored{repeats}{hint}")
+            note = Note(f"{title}: {unknown_field.path}: unknown field ignored{repeats}{hint}")
+            lines.append(note.with_source(file))
         if len(self._count) > _MAX_NOTES:
             lines.append(f"{len(self._count) - _MAX_NOTES} other unknown fields are ignored, too")
         return lines

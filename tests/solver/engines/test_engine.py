@@ -285,7 +285,7 @@ def test_dask_worker_or_scheduler_without_workers_is_refused():
     "options, message",
     [
         ({"engine": "spark"}, "--engine: 'spark' is not one of local, dask"),
-        ({"dask": "tcp://host:1"}, "--dask requires --engine dask"),
+        ({"dask": "tcp://host:1"}, "--dask: only the dask engine uses it; set the engine to dask"),
     ],
 )
 def test_invalid_engine_options_raise(options, message):
