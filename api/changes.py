@@ -148,7 +148,7 @@ def what_if(
     def begin(name: str) -> None:
         observer(progress).announce(f"the round after {name}" if name else "the round before changes")
 
-    options, cluster = search_options(search), cluster_from(instance)
+    options, cluster = search_options(search, n_rounds=len(changes) + 1), cluster_from(instance)
     scenarios = [apply_changes(cluster.snapshot, read(item)) for item in changes]
     answer = solve_all(
         cluster.snapshot, scenarios, options, progress, begin=begin, **progress_arguments(progress)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
+from time import monotonic
 from typing import Final, ParamSpec, TypeVar
 
 from .errors import ExtensionError, KubestowError
@@ -23,6 +24,9 @@ IDENTITY: Final[Path] = ("key",)
 
 KNOWN_READS: Final[ContextVar[frozenset[Path] | None]] = ContextVar("known_reads", default=None)
 """The paths by which a new index splits its classes; None if the operation cannot start again."""
+
+DISCARDED_SECONDS: Final[ContextVar[float]] = ContextVar("discarded_seconds", default=0.0)
+"""The wall time of the innermost operation's earlier attempts, which it deducts from its time limit."""
 
 
 class ClassesTooCoarse(ExtensionError):
@@ -47,7 +51,9 @@ def refining_classes(operation: Callable[P, T]) -> Callable[P, T]:
     @wraps(operation)
     def call(*arguments: P.args, **keywords: P.kwargs) -> T:
         paths = KNOWN_READS.get() or frozenset()
+        start, discarded_seconds = monotonic(), 0.0
         while True:
+            token = DISCARDED_SECONDS.set(discarded_seconds)
             try:
                 with with_known_reads(paths):
                     return operation(*arguments, **keywords)
@@ -55,6 +61,9 @@ def refining_classes(operation: Callable[P, T]) -> Callable[P, T]:
                 if (missed := _missed_paths(error)) <= paths:
                     raise
                 paths |= missed
+                discarded_seconds = monotonic() - start
+            finally:
+                DISCARDED_SECONDS.reset(token)
 
     return call
 
