@@ -148,7 +148,6 @@ def test_notes_causes_and_conditions_are_not_parsed():
         rf'(?<!\bfor )"[^"]+" (not )?in (\w+\.)?{OUR_WORDS}\b(?![.\[])',
     )
     assert modules_matching("|".join(parsing)) == [
-        "api.studies",  # avoids a second prefix with the input's name
         "models.lifecycle.startup",  # reads the kubelet's reasons, which are input
         "studies.report",  # merges the notes of stored runs, which have only their text
     ]

@@ -23,5 +23,5 @@ def test_note_on_an_unknown_field_names_its_file_once(tmp_path, capsys):
     file = tmp_path / "typo.json"
     file.write_text(json.dumps(pod("shop/web", nodeSelektor={"a": "b"})))
     cluster = ks.load(file)
-    write_notes(cluster.name, [note for note in cluster.notes if "nodeSelektor" in note])
+    write_notes(cluster.name, [note for note in cluster.notes if "did you mean" in note])
     assert capsys.readouterr().err.count("typo.json") == 1

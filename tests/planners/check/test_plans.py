@@ -82,4 +82,4 @@ def test_mismatch_names_a_changed_input_as_a_possible_cause():
     plan = solve(cluster(ONE_NODE, POD.times(2)), OPTIONS)
     finding = check_plan(cluster(ONE_NODE, POD.times(3)), plan)[1]
     assert finding.holds is False
-    assert finding.detail.startswith("either the input has changed, or ")
+    assert finding.explanation.startswith("either the input has changed, or ")

@@ -176,10 +176,11 @@ def test_change_whose_rollout_lacks_the_time_is_something_to_check(monkeypatch):
 
 
 def test_fix_of_a_pending_pod_names_the_condition_that_it_adds():
-    victim = pod("shop/low", "a", owner="low", cpu="4")
-    urgent = pod("shop/urgent", cpu="4", priority=9, nodeSelector={ZONE: "north"})
-    result = ks.pending(snapshot_of([node("a"), victim, urgent]), **SEARCH)
+    linux = node("a")
+    linux["metadata"]["labels"]["kubernetes.io/os"] = "linux"
+    windows = pod("shop/web", os={"name": "windows"}, nodeSelector={ZONE: "north"})
+    result = ks.pending(snapshot_of([linux, windows]), **SEARCH)
     [cause] = result.to_dict()["causes"]
-    [condition] = next(fix for fix in cause["fixes"] if fix["evicted"])["conditions"]
+    [condition] = cause["fixes"][0]["conditions"]
     assert condition["cause"] not in {each.cause for each in result.conditions}
     assert f"conditional: {condition['cause']}" in " ".join(str(result).split())
