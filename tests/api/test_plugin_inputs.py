@@ -17,7 +17,7 @@ from kubestow.framework.state.state import State
 
 PAGE = (ROOT / "docs" / "reference" / "plugin-inputs.md").read_text(encoding="utf-8")
 PROGRAM = {"__name__": "__main__"}
-exec(re.search(r"(?s)```python\n(.*?)```", PAGE)[1], PROGRAM)
+exec("".join(re.findall(r"(?s)```python\n(.*?)```", PAGE)), PROGRAM)
 PROFILE = yaml.safe_load(re.search(r"(?s)```yaml\n(.*?)```", PAGE)[1])
 
 
