@@ -83,8 +83,8 @@ def test_pod_that_the_scheduler_skips_is_offered_again():
 @pytest.mark.parametrize(
     "schedule, message",
     [
-        (lambda snapshot: 1 / 0, "at 10.001 s: scheduler given: <lambda> raised ZeroDivisionError"),
-        (lambda snapshot: None, "at 10.001 s: scheduler given: must return a mapping"),
+        (lambda snapshot: 1 / 0, "at 10 s: scheduler given: <lambda> raised ZeroDivisionError"),
+        (lambda snapshot: None, "at 10 s: scheduler given: must return a mapping"),
         (lambda snapshot: {"a": "nowhere"}, "'nowhere' is not a node"),
         ([first_fit, first_fit], "pass a mapping with distinct names"),
         ("best", "must be one of greedy, optimal, both, a function"),
