@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from .program import Program
 
 # The nodes that a pool's successive programs free, at least.
-_FREE_NODES: Final = (450, 250, 100_000, 0, 120, 0, 0)
+_FREE_NODES: Final = (300, 150, 0, 100_000, 450, 0, 0)
 # The chance of freeing a node that wastes no capacity, relative to a node with average waste.
 _FREE_AT_RANDOM: Final = 0.3
 # A node serves mainly gangs if they are this share of the variables that may use it.
@@ -58,6 +58,8 @@ _GROWTH: Final = 1.4
 _SHRINKAGE: Final = 0.5
 # The seconds for CP-SAT on one program.
 _SECONDS: Final = 1.0
+# The programs that only dive after CP-SAT has failed, as it does if nodes hold many pods.
+_SKIPS: Final = 2
 # The iterations of column generation for a cut, and the work on one knapsack.
 _CUT_ITERATIONS: Final = 8
 _CUT_EFFORT: Final = 30_000
@@ -74,6 +76,7 @@ class _Pool:
     types: Bools
     has_gangs: bool = False
     n_exact: dict[int, int] = field(default_factory=dict)  # by tier
+    n_skipped: Counter[int] = field(default_factory=Counter)  # by tier: the next programs without CP-SAT
     turns: Counter[tuple[int, ...]] = field(default_factory=Counter)
 
     def exact_nodes(self, tier: int) -> int:
@@ -159,15 +162,14 @@ class IntegerPrograms:
         if pool.has_gangs:
             solution, is_complete = program.solve_directly(min(_SECONDS, deadline.remaining))
         else:
-            solution, is_complete = program.solve(self._sizes, n_exact, _SECONDS, deadline)
-        if is_complete or solution is None:
-            pool.n_exact[master.tier] = max(
-                int(n_exact * (_GROWTH if is_complete else _SHRINKAGE)), _MIN_NODES
-            )
+            seconds = 0.0 if pool.n_skipped[master.tier] > 0 else _SECONDS
+            solution, is_complete = program.solve(self._sizes, n_exact, seconds, deadline)
+            pool.n_skipped[master.tier] = _SKIPS if is_complete is False else pool.n_skipped[master.tier] - 1
+        if is_complete is not None:
+            factor = _GROWTH if is_complete else _SHRINKAGE
+            pool.n_exact[master.tier] = max(int(n_exact * factor), _MIN_NODES)
         if is_complete and n_exact == len(nodes):
             pool.turns[given] += _REST_WHEN_SOLVED
-        if solution is None and not pool.has_gangs:
-            solution = program.rounded(deadline)
         return None if solution is None else from_patterns(self._model, master, solution, plan)
 
     @cached_property

@@ -4,7 +4,8 @@ The tiers above are rows, so a solution never exceeds them. The patterns are gen
 nodes leave, and offer `slots`. The nodes of gangs get `direct_columns` instead, because a gang needs matching
 patterns on several nodes at once. The program is a restriction, so it gives no bound.
 
-If there are more nodes than CP-SAT can handle, a *dive* first fixes the patterns that the LP uses most.
+A *dive*, which fixes the patterns that the LP uses most, generates them. It alone decides on the nodes beyond
+those that CP-SAT can handle.
 """
 
 from __future__ import annotations
@@ -51,10 +52,13 @@ _DIVE_VIOLATION: Final = 0.1
 
 
 class Choice(NamedTuple):
-    """A cheaper pattern for each node, if any was found, and whether more time would not have helped."""
+    """A cheaper pattern for each node, if any was found, and whether CP-SAT finished.
+
+    That is None if it did not run, or ran out of time after it had found a solution.
+    """
 
     patterns: Columns | None
-    is_complete: bool
+    is_complete: bool | None
 
 
 class PatternProgram:
@@ -95,28 +99,33 @@ class PatternProgram:
         )
 
     def solve(self, sizes: SlotSizes, max_nodes: int, seconds: float, deadline: Deadline) -> Choice:
-        """Dive until `max_nodes` are free, and give CP-SAT some `seconds` to choose their patterns."""
+        """Dive. Unless that reaches the LP's cost, CP-SAT chooses again for the last `max_nodes`.
+
+        If it fails in some `seconds`, the dive's result may exceed rows, which local search can often repair.
+        """
         master = self.master
         self._generate(_SETTLING_ROUNDS, deadline)
         prices = master.prices.copy()
         if not self._dive(max_nodes, deadline):
-            return Choice(None, is_complete=True)
+            return Choice(None, None)
         patterns = self._freed.joined(self._generate(_COLLECTING_ROUNDS, deadline))
         if not self._may_gain:
-            return Choice(None, is_complete=True)
-        matrix, patterns = (
-            self._new_matrix(),
-            patterns.select(np.flatnonzero(master.multiplicity[patterns.block])),
-        )
+            return Choice(None, None)
+        patterns, lp_cost = patterns.select(np.flatnonzero(master.multiplicity[patterns.block])), master.cost
+        dived = self._fixed if self._dive(0, deadline) and master.cost < self._max_cost + 0.5 else None
+        if dived and master.violation < _DIVE_VIOLATION:
+            self._max_cost = round(master.cost) - 1
+            if self._max_cost < lp_cost + 0.5:
+                return Choice(dived, None)
+        if deadline.expired or not seconds:
+            return Choice(dived, None)
+        matrix = self._new_matrix()
         patterns = patterns.joined(self._fixed.select(np.arange(self._n_kept, len(self._fixed.block))))
         columns = SlotColumns(
             matrix, master.program, prices, sizes, patterns, self._n_nodes, self._n_pods, self._random
         )
-        return self._solve(matrix, min(seconds, deadline.remaining), columns.chosen)
-
-    def rounded(self, deadline: Deadline) -> Columns | None:
-        """Dive to the end. The result may exceed rows, which local search can often repair."""
-        return self._fixed if self._dive(0, deadline) and self.master.cost < self._max_cost + 0.5 else None
+        chosen, is_complete = self._solve(matrix, min(seconds, deadline.remaining), columns.chosen)
+        return Choice(chosen or dived, is_complete)
 
     @property
     def _may_gain(self) -> bool:
@@ -135,7 +144,7 @@ class PatternProgram:
         patterns = (
             None if values is None else self._fixed.select(np.arange(self._n_kept)).joined(decode(values))
         )
-        return Choice(patterns, result.optimal or result.infeasible)
+        return Choice(patterns, (result.optimal or None) if patterns else result.infeasible)
 
     def _generate(self, n_rounds: int, deadline: Deadline) -> Columns:
         """Run column generation, and return the patterns that the LP uses on the way."""

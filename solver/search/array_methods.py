@@ -115,7 +115,7 @@ class RelaxedRound(RelaxedProblem):
         return [
             Rounding(self, share=4.0),
             ColumnGeneration(self, share=3.0, urgent=True),
-            Patterns(self, share=8.0),
+            Patterns(self, share=5.0),
             IntegerProgram(self, share=integer_share),
         ]
 
