@@ -41,6 +41,8 @@ _FOR_LARGE_FORM: Final = (
 _LARGE_FORM: Final = 5_000  # columns
 # A cut's dual values are multiplied by this, and rounded up.
 _CUT_SCALE: Final = 2**14
+# A cut with a larger coefficient is omitted, since it would not be exact.
+_MAX_CUT_COST: Final = 2**24
 
 
 class IntegerResult(NamedTuple):
@@ -143,6 +145,8 @@ class IntegerForm:
             )
             minimum = math.fsum(np.concatenate(terms).tolist()) - cut.error
             costs = np.append(cut.prices[rows], self._by_zone.costs(program, cut.prices))
+            if np.abs(costs).max(initial=0) > _MAX_CUT_COST:
+                continue
             row = matrix.add_rows([-math.floor(_CUT_SCALE * minimum)])
             matrix.add_entries(
                 row, np.append(columns, self._zone_columns), -np.ceil(_CUT_SCALE * costs).astype(np.int64)
