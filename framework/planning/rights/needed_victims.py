@@ -101,6 +101,11 @@ class _Position(NamedTuple):
     arrived: frozenset[int]
     left: frozenset[int]
     devices: State | None
+    taken: frozenset[Hashable] = frozenset()  # the new claims' devices, which depend on the order of arrivals
+
+    @property
+    def key(self) -> Hashable:
+        return self.arrived, self.left, self.taken
 
 
 class _Node:
@@ -163,7 +168,7 @@ class _Node:
         while stack:
             if (position := next(stack[-1], None)) is None:
                 stack.pop()
-            elif (key := self._key(position)) not in seen and is_reached(everyone, position.left):
+            elif (key := position.key) not in seen and is_reached(everyone, position.left):
                 if is_reached(position.arrived | unrestricted, position.left):
                     return True
                 if len(seen) >= _MAX_STATES:
@@ -172,20 +177,6 @@ class _Node:
                 seen.add(key)
                 stack.append(self._successors(position, movable))
         return False
-
-    def _key(self, position: _Position) -> Hashable:
-        """Return a key of a position. The order of arrivals decides which devices are taken."""
-        claims = None if position.devices is None else position.devices.claims
-        if claims is None:
-            return position.arrived, position.left
-        before = start_state(self._cluster).claims
-        assert before is not None
-        taken = frozenset(
-            (key, tuple(result.id for result in allocation.results))
-            for key, allocation in claims.allocations.items()
-            if before.allocations.get(key) is not allocation
-        )
-        return position.arrived, position.left, taken
 
     def _successors(self, position: _Position, movable: frozenset[int]) -> Iterator[_Position]:
         """Yield the positions after one event, trying only the first of equivalent pods."""
@@ -202,19 +193,21 @@ class _Node:
                 if (devices := position.devices) is not None:
                     devices = self._copy(devices)
                     devices.remove(v)
-                yield _Position(position.arrived, position.left | {v}, devices)
+                yield _Position(position.arrived, position.left | {v}, devices, position.taken)
 
     def _after_arrival(self, position: _Position, i: int) -> _Position | None:
         if i not in self._preemptors:
             pairs = zip(self._demand[i], self._free(position.arrived, position.left), strict=True)
             if any(0 < amount > free for amount, free in pairs):
                 return None
+        taken = position.taken
         if (devices := position.devices) is not None and i in self._with_devices:
             if (allocations := free_devices(devices, i, self._node)) is None:
                 return None
             devices = self._copy(devices)
             devices.place(i, self._node, allocations)
-        return _Position(position.arrived | {i}, position.left, devices)
+            taken |= {(key, *(result.id for result in each.results)) for key, each in allocations.items()}
+        return _Position(position.arrived | {i}, position.left, devices, taken)
 
     @staticmethod
     def _copy(state: State) -> State:
