@@ -4,7 +4,7 @@
 time that it has used, divided by its weight, and the lowest debt gets the next turn.
 
 One lock guards the search state. A turn holds it throughout, except in its `search_lock_released` blocks, so
-only those run in parallel.
+only those run in parallel. Between two turns, a thread that waits for the lock goes first.
 """
 
 from __future__ import annotations
@@ -22,6 +22,7 @@ from ..deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrup
 from ..failures import containing_errors
 from ..kernel.compiler import is_compiling
 from ..turns import Account, Focus, success_rate
+from .fair_lock import FairLock
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator, Sequence
@@ -143,7 +144,7 @@ def search_lock_released(*, needs_costs_above: bool = True) -> Iterator[None]:
     if scheduler is None or scheduler.threads == 1:
         yield
     elif turn is None:  # between two turns
-        with scheduler.unlocked():
+        with scheduler.lock.released():
             yield
     else:
         with scheduler.released(turn, needs_costs_above=needs_costs_above):
@@ -172,7 +173,7 @@ class _Scheduler:
         self._focus = Focus()
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
-        self._lock = threading.Condition()
+        self.lock = FairLock()
         self._context = copy_context()
         self._helpers: list[threading.Thread] = []
         self._errors: list[BaseException] = []
@@ -194,7 +195,7 @@ class _Scheduler:
         """Take turns until the end. A thread without a turn waits, as a turn or a kernel may add work."""
         state = self._state
         try:
-            self._lock.acquire()
+            self.lock.acquire()
             is_last = [threading.current_thread()] == self._helpers[-1:]
             while not (self._stopping or state.interrupted):
                 state.update_deadline()
@@ -205,21 +206,20 @@ class _Scheduler:
                         self._baseline.poll()
                 awaits_kernel = state.is_large and is_compiling()
                 if is_last and self._is_core_lent:
-                    self._lock.wait(_SHORTEST_TURN)
+                    self.lock.wait(_SHORTEST_TURN)
                 elif turn := self._next_turn(is_main=is_main):
                     self._take(turn)
-                    self._lock.notify_all()
                     # A lower tier may get worse while a higher one improves, so only the highest is shown.
                     state.report_best(state.names[min(self._open_tiers, default=turn.tier)])
+                    self.lock.give_way()
                 elif is_main and not (self._open_tiers and (self._running or awaits_kernel)):
                     return
                 else:
-                    self._lock.wait(_SHORTEST_TURN)
+                    self.lock.wait(_SHORTEST_TURN)
         finally:
             self._stopping = True
             with suppress(RuntimeError):  # Ctrl-C came while this thread waited for the lock
-                self._lock.notify_all()
-                self._lock.release()
+                self.lock.release()
 
     @property
     def _is_core_lent(self) -> bool:
@@ -325,20 +325,10 @@ class _Scheduler:
             helper.start()
             self._helpers.append(helper)
         turn.was_unlocked = True
-        with self.unlocked(), expiring_when(is_obsolete):
+        with self.lock.released(), expiring_when(is_obsolete):
             yield
             start = monotonic()
         turn.waited += monotonic() - start
-
-    @contextmanager
-    def unlocked(self) -> Iterator[None]:
-        """Let other threads take the lock during a block."""
-        self._lock.notify_all()
-        self._lock.release()
-        try:
-            yield
-        finally:
-            self._lock.acquire()
 
     def _help(self) -> None:
         _current.set((self, None))

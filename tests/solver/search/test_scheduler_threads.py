@@ -138,3 +138,23 @@ def test_error_in_one_thread_cancels_the_other_and_is_raised(error, failing_tier
     with pytest.raises(error):
         schedule(search, [Scripted(search, turn)], threads=2)
     assert cancellations == [True]
+
+
+def test_endless_locked_turns_do_not_keep_another_thread_from_ending_its_turn():
+    search, has_started, turns = FakeSearch(5), threading.Event(), []
+
+    def closing_turn(tier):
+        with search_lock_released():
+            has_started.wait(AMPLE_SECONDS)
+        search.open_gaps[tier] = 0
+
+    def locked_turn(tier, deadline):
+        has_started.set()
+        turns.append(tier)
+        threading.Event().wait(0.005)
+        return len(turns) < 1000
+
+    endless = Scripted(search, None)
+    endless.run = locked_turn
+    schedule(search, [Scripted(search, closing_turn), endless], threads=2)
+    assert 0 < len(turns) < 1000
