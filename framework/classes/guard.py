@@ -66,16 +66,17 @@ class _Guard:
             raise
         except ExtensionError as error:
             # The classes or the stand-ins may be the cause. A mistake recurs without them.
-            raise _too_coarse(str(error), self._missed or {IDENTITY}) from error
+            raise too_coarse(str(error), self._missed or {IDENTITY}) from error
         if self._missed:
             field = ".".join(min(self._missed))
-            raise _too_coarse(
+            raise too_coarse(
                 f"a plugin or tier reads {field}, in which pods of one class differ", self._missed
             )
         return result
 
 
-def _too_coarse(message: str, paths: set[Path]) -> ClassesTooCoarse:
+def too_coarse(message: str, paths: set[Path]) -> ClassesTooCoarse:
+    """Return the error that restarts the operation with classes that are split by `paths`."""
     error = ClassesTooCoarse(message)
     error.paths = frozenset(paths)
     return error
