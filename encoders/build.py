@@ -25,6 +25,7 @@ from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
+from .custom import require_any_representative
 from .device_problem import may_merge
 from .devices.build import device_problem
 from .family import no_limit
@@ -43,6 +44,8 @@ if TYPE_CHECKING:
 
 # Creating more variables only to validate an encoder would delay the search too much.
 _MAX_VALIDATED_VARIABLES: Final = 200_000
+# The largest model that is built again with other representatives of its classes.
+_MAX_COMPARED_VARIABLES: Final = 10_000
 
 
 @bulk_allocation()
@@ -120,7 +123,10 @@ def _validate_custom_constraints(problem: Problem) -> None:
     names = {extension.name for extension in ACTIVE if extension.kind == "constraint"}
     families = [family for family in ENCODERS if family.name in names and family.applies(problem)]
     if families and sum(int(cls.mask.sum()) for cls in problem.classes) <= _MAX_VALIDATED_VARIABLES:
-        encode(problem, families=ENCODERS if problem.devices else families)
+        ctx = encode(problem, families=ENCODERS if problem.devices else families)
+        is_small = len(ctx.model.proto.variables) <= _MAX_COMPARED_VARIABLES
+        if is_small and problem.cluster.known_reads is not None and not problem.devices:
+            require_any_representative(ctx, lambda rotated: encode(rotated, families=families))
 
 
 def _refined_class_key(

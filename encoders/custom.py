@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
+from dataclasses import replace
 from itertools import chain
 from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
-from ..framework.classes.guard import call_guarded
+from ..framework.classes.guard import call_guarded, too_coarse
 from ..framework.index.real_names import overlay
 from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import attributed
+from ..models.pod_reads import IDENTITY
 from .family import Family, Relation, Tie, no_relations, no_ties
+from .problem import by_node
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -140,6 +144,22 @@ def _run_encoder(
     ):
         ctx.nonlinear_rules.append(label)
     return result
+
+
+def require_any_representative(ctx: Context, encode: Callable[[Problem], Context]) -> None:
+    """Raise `ClassesTooCoarse` if a model changes when another pod represents each class.
+
+    An encoder can single out a representative's index even if its filter treats the whole class equally.
+    """
+    classes = tuple(replace(cls, pods=(*cls.pods[1:], cls.pod)) for cls in ctx.problem.classes)
+    victims = tuple(replace(v, pods=(*v.pods[1:], v.pod)) for v in ctx.problem.victims)
+    rotated = encode(replace(ctx.problem, classes=classes, victims=victims, victims_on=by_node(victims)))
+    if _text_without_names(rotated) != _text_without_names(ctx):
+        raise too_coarse("an encoder tells apart pods of one class", {IDENTITY})
+
+
+def _text_without_names(ctx: Context) -> str:
+    return re.sub(r'name: ".*"', "", str(ctx.model.proto))
 
 
 def is_row(constraint: Any) -> bool:
