@@ -2,7 +2,8 @@
 
 - A static filter is asked about each pod, and pods with equal verdicts stay together.
 - Any other filter, and any tier, keeps pods apart by their owners and their whole spec. Replicas also part
-  once the code reads a field in which they differ, such as the name (`guard`).
+  once the code reads a field in which they differ, such as the name (`guard`), or answers differently for
+  them (`permutations`).
 - A score plugin keeps pods apart by the fields that it reads.
 
 A built-in plugin whose registry entry does not restrict its reads is treated in the same way.
@@ -10,7 +11,7 @@ A built-in plugin whose registry entry does not restrict its reads is treated in
 
 from collections.abc import Hashable, Iterator, Mapping
 from copy import copy
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, cast
 
 from ...models.checkpoints import with_checkpoints
 from ...models.errors import ExtensionError
@@ -22,13 +23,14 @@ from ..definitions.plugin_reads import unrestricted_plugins
 from ..definitions.status import Status
 from ..plugins import FACTORIES, FilterPlugin, StaticFilter
 from .guard import needs_guard
+from .opaque_index import IndexWatch, OpaqueIndex
 from .watched import PathValues, Watch
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
 # Above this many pairs of a pending pod and a node, a static filter is asked only about the pods that differ
-# in a field that it reads. The replay still asks about each.
+# in a field that it reads, unless it uses their indices as data. The replay still asks about each.
 _MAX_PAIRS: Final = 5_000_000
 
 
@@ -67,16 +69,16 @@ def _verdict_keys(
     scratch = copy(cluster)
     scratch.caches = {}  # their content depends on the classes
     reads: set[Path] = set()
-    view = Watch(scratch.for_custom_plugins(), lambda _, path: reads.add(path)).view(
-        scratch, factory.__module__
-    )
+    pending = frozenset(cluster.pending)
+    asks_each = len(pending) * cluster.n_nodes <= _MAX_PAIRS
+    watch_type = Watch if asks_each else IndexWatch
+    watch = watch_type(scratch.for_custom_plugins(), lambda _, path: reads.add(path))
+    view = watch.view(scratch, factory.__module__)
     try:
         plugin = factory(view, next(iter(cluster.profiles.values())).args(factory.name))
     except ExtensionError:  # it recurs without the stand-ins, if it is a mistake
         yield from range(len(cluster.pods))
         return
-    pending = frozenset(cluster.pending)
-    asks_each = len(pending) * cluster.n_nodes <= _MAX_PAIRS
     numbers: dict[Hashable, int] = {}
     number_by_fields: dict[Hashable, int] = {}
     values, n_reads = PathValues(()), 0
@@ -87,8 +89,20 @@ def _verdict_keys(
         i = info.index
         fields = i if asks_each and i in pending else (info.cls, whole_keys[i], values.of(info))
         if fields not in number_by_fields:
+            if not asks_each and i in pending:
+                asks_each = _uses_index(plugin, i)
             number_by_fields[fields] = numbers.setdefault(_verdicts_of(plugin, i, reads), len(numbers))
         yield number_by_fields[fields]
+
+
+def _uses_index(plugin: StaticFilter, i: int) -> bool:
+    """Whether a filter needs pod i's index for more than looking the pod up."""
+    index = OpaqueIndex(i)
+    try:
+        plugin.verdicts(cast("int", index))
+    except (ExtensionError, TypeError):
+        return True
+    return index.is_used
 
 
 def _verdicts_of(plugin: StaticFilter, i: int, reads: set[Path]) -> Hashable:
