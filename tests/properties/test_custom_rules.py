@@ -5,6 +5,7 @@ The reference is the exhaustive search, on a cluster in which each pod is a clas
 
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import count
 from random import Random
 
 import numpy as np
@@ -19,9 +20,11 @@ import kubestow as ks
 from kubestow.encoders.family import Family
 from kubestow.framework import build
 from kubestow.framework.build import build_cluster
+from kubestow.framework.classes import permutations, plugin_keys
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, ScorePlugin, StaticFilter
 from kubestow.models.kubernetes.meta import OwnerReference
+from kubestow.models.pod_reads import refining_classes
 from kubestow.solver.api import solve, solve_round
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
@@ -49,6 +52,24 @@ def by_field(path, value):
     return lambda item: with_field(item, path, value), lambda cluster, i: read(cluster.pods[i].pod)
 
 
+WEIGHTS = np.array([1, 0, 0, 1, 0, 1, 1, 0])
+CACHED_MARKS = {}
+
+
+def cached_mark(cluster, i):
+    if i not in CACHED_MARKS:
+        CACHED_MARKS[i] = cluster.pods[i].pod.metadata.uid == "marked"
+    return CACHED_MARKS[i]
+
+
+# Rules that tell replicas apart without reading a field.
+INDEX_RULES = {
+    "parity": (lambda item: item, lambda c, i: i % 2 == 0),
+    "table": (lambda item: item, lambda c, i: bool(WEIGHTS[i])),
+    "set": (lambda item: item, lambda c, i: i in {1, 3}),
+    "index field": (lambda item: item, lambda c, i: c.pods[i].index != 2),
+    "global cache": (lambda item: with_field(item, "metadata.uid", "marked"), cached_mark),
+}
 # name -> (a function that marks a pod, and a user's test for that mark)
 POD_FIELDS = {
     "owners": by_field("metadata.owner_references", (JOB,)),
@@ -70,6 +91,7 @@ POD_FIELDS = {
     "snapshot": (lambda item: item, lambda c, i: c.snapshot.pods[i].name[-1] in "12"),
     "whole pod": (lambda item: item, lambda c, i: "-2'" in str(c.pods[i].pod)),
     "dump": (lambda item: item, lambda c, i: c.pods[i].pod.model_dump()["metadata"]["name"][-1] == "0"),
+    **INDEX_RULES,
 }
 NODE_FIELDS = {
     "metadata.annotations": {"feed": "grid"},
@@ -98,8 +120,12 @@ class Rule:
                 for k, item in enumerate(plain.nodes)
             ),
         )
+        self._uses_node_index = pod_field in INDEX_RULES and rng.random() < 0.5
+        CACHED_MARKS.clear()
 
     def nodes(self, cluster):
+        if self._uses_node_index:
+            return np.arange(cluster.n_nodes) % 2 == 1
         part, name = self._node_path.split(".")
         return np.array([getattr(getattr(item, part), name) == self._node_value for item in cluster.nodes])
 
@@ -199,7 +225,7 @@ def best_vector(rule, monkeypatch, *, has_tier):
 @pytest.mark.parametrize(
     "pod_field",
     [
-        name if name in ("owners", "name") else pytest.param(name, marks=pytest.mark.slow)
+        name if name in ("owners", "name", *INDEX_RULES) else pytest.param(name, marks=pytest.mark.slow)
         for name in POD_FIELDS
     ],
 )
@@ -209,8 +235,8 @@ def test_plan_under_a_rule_on_any_field_equals_exhaustive_search(pod_field, exte
         cp_sat_not_first(monkeypatch)
         set_search_parameters(monkeypatch, small_model=0)
     with extension(rule):
+        expected = best_vector(rule, monkeypatch, has_tier=extension is tier)  # also fills a global cache
         plan, _ = solve_and_replay(rule.snapshot)
-        expected = best_vector(rule, monkeypatch, has_tier=extension is tier)
     value = plan.tiers[-1].value if extension is tier else 0
     assert (-len(plan.placed()), len(plan.evictions), -value) == expected
     assert plan.status == "OPTIMAL"
@@ -230,6 +256,65 @@ def test_replicas_that_a_rule_treats_alike_share_a_class(extension, pod_field):
     mark, _ = POD_FIELDS[pod_field]
     with extension(rule):
         assert n_classes(replace(rule.snapshot, pods=(*replicas[:20], *map(mark, replicas[20:])))) == 2
+
+
+def classes_of(*objects):
+    return [info.cls for info in refining_classes(build_cluster)(cluster(*objects)).pods]
+
+
+@pytest.mark.parametrize("extension", [local_filter, tier])
+def test_rule_on_the_index_of_a_victim_splits_its_class(extension):
+    rule = Rule(0, "index field")
+    rule.nodes = lambda cluster: np.ones(cluster.n_nodes, bool)
+    running = [pod(f"old-{k}").on("n0") for k in range(3)]
+    with extension(rule):
+        assert classes_of(node("n0"), *running, pod("new").priority(10)) == [0, 1, 2, 3]
+
+
+def test_encoder_that_singles_out_the_representative_splits_its_class():
+    """The filter never rejects, because only one pod is marked."""
+    rule = Rule(0, "set")
+    rule.is_marked, rule.nodes = lambda c, i: i == 0, lambda c: np.ones(c.n_nodes, bool)
+    with local_filter(rule):
+        assert n_classes(cluster(node("n0", cpu="2"), *(pod(name).req(cpu="1") for name in "abc"))) == 3
+
+
+def test_tier_that_raises_for_an_infeasible_plan_keeps_replicas_together():
+    def price(cluster, placed, evicted):
+        return sum(int(cluster.nodes[n].metadata.labels["price"]) for n in placed.values())
+
+    replicas = [pod(name).select(price="1") for name in "ab"]
+    with ks.tier("rent", "min", price, lambda ctx: 0):
+        assert classes_of(node("n0").label(price="1"), node("n1"), *replicas) == [0, 0]
+
+
+def test_permutation_test_of_a_slow_rule_stops_at_its_time_limit(monkeypatch):
+    monkeypatch.setattr(permutations, "thread_time", count().__next__)
+    calls = []
+    with ks.tier("slow", "min", lambda *plan: calls.append(plan), lambda ctx: 0):
+        classes_of(node("n0"), pod("a"), pod("b"))
+    assert len(calls) == 2
+
+
+@pytest.mark.parametrize("pod_field", INDEX_RULES)
+def test_static_filter_on_indices_has_exact_classes_in_a_large_round(pod_field, monkeypatch):
+    rule = Rule(0, pod_field)
+    CACHED_MARKS.update({i: i == 3 for i in range(6)})
+    objects = [*rule.snapshot.nodes, *(pod(f"new-{k}") for k in range(6))]
+    with static_filter(rule):
+        expected = classes_of(*objects)
+        monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
+        assert classes_of(*objects) == expected
+    assert set(expected) == {0, 1}
+
+
+def test_static_filter_that_only_looks_pods_up_is_asked_by_class_in_a_large_round(monkeypatch):
+    rule, calls = Rule(0, "owners"), []
+    rule.is_marked = lambda c, i: bool(calls.append((c.pods[i].labels, c.usage[i, 0], c.usage[i])))
+    monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
+    with static_filter(rule):
+        classes_of(node("n0"), *(pod(f"new-{k}") for k in range(40)))
+    assert len(calls) <= 4
 
 
 def test_replay_asks_a_filter_about_each_pod_even_if_classes_are_too_coarse(monkeypatch):
