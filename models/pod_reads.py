@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import wraps
+from itertools import count
 from time import monotonic
 from typing import Final, ParamSpec, TypeVar
 
@@ -27,6 +28,9 @@ KNOWN_READS: Final[ContextVar[frozenset[Path] | None]] = ContextVar("known_reads
 
 DISCARDED_SECONDS: Final[ContextVar[float]] = ContextVar("discarded_seconds", default=0.0)
 """The wall time of the innermost operation's earlier attempts, which it deducts from its time limit."""
+
+TEST_NUMBERS: Final[ContextVar[Iterator[int] | None]] = ContextVar("test_numbers", default=None)
+"""Counts the outermost operation's tests of users' code (`framework.classes.permutations`), from 1."""
 
 
 class ClassesTooCoarse(ExtensionError):
@@ -54,6 +58,7 @@ def refining_classes(operation: Callable[P, T]) -> Callable[P, T]:
         start, discarded_seconds = monotonic(), 0.0
         while True:
             token = DISCARDED_SECONDS.set(discarded_seconds)
+            numbers_token = TEST_NUMBERS.set(TEST_NUMBERS.get() or count(1))
             try:
                 with with_known_reads(paths):
                     return operation(*arguments, **keywords)
@@ -64,6 +69,7 @@ def refining_classes(operation: Callable[P, T]) -> Callable[P, T]:
                 discarded_seconds = monotonic() - start
             finally:
                 DISCARDED_SECONDS.reset(token)
+                TEST_NUMBERS.reset(numbers_token)
 
     return call
 

@@ -9,6 +9,8 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterator
 from contextlib import contextmanager
 from functools import partial
+from itertools import count
+from math import ceil
 from random import Random
 from time import thread_time
 from types import MappingProxyType
@@ -17,7 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 from ...models.checkpoints import with_checkpoints
 from ...models.errors import ExtensionError
 from ...models.extensions import attributed
-from ...models.pod_reads import IDENTITY
+from ...models.pod_reads import IDENTITY, TEST_NUMBERS
 from ...models.tiers import CUSTOM_TIERS, CustomTier
 from ..definitions.plugin_reads import unrestricted_plugins
 from ..definitions.status import Status
@@ -55,10 +57,15 @@ def require_interchangeable_pods(cluster: "Cluster") -> None:
 
 def _distinguishing_rule(cluster: "Cluster", view: "Cluster") -> str | None:
     rules = dict(_rules(cluster, view))
-    seconds = min(_MIN_SECONDS + _SECONDS_PER_POD * len(cluster.pods), _MAX_SECONDS)
+    if not rules or next(_plan_pairs(cluster, 1), None) is None:
+        return None
+    # A planner builds hundreds of similar indices, so the n-th test gets an n-th of the effort.
+    share = 1 / next(TEST_NUMBERS.get() or count(1))
+    seconds = share * min(_MIN_SECONDS + _SECONDS_PER_POD * len(cluster.pods), _MAX_SECONDS)
     for label, rule in rules.items():
         deadline = thread_time() + seconds / len(rules)
-        answers = (pair for plans in _plan_pairs(cluster) for pair in zip(*map(rule, plans), strict=True))
+        plan_pairs = _plan_pairs(cluster, ceil(share * _MAX_PLANS))
+        answers = (pair for plans in plan_pairs for pair in zip(*map(rule, plans), strict=True))
         for original, permuted in with_checkpoints(answers):
             if original != permuted:
                 return label
@@ -84,7 +91,7 @@ def _rules(cluster: "Cluster", view: "Cluster") -> Iterator[tuple[str, _Rule]]:
             yield f"tier {tier.name}", partial(_tier_value, tier, view)
 
 
-def _plan_pairs(cluster: "Cluster") -> Iterator[tuple[_RandomPlan, _RandomPlan]]:
+def _plan_pairs(cluster: "Cluster", max_plans: int) -> Iterator[tuple[_RandomPlan, _RandomPlan]]:
     """Yield random plans, which need not be feasible, each with a copy in which the pods are permuted."""
     pending = list(cluster.pending)
     if not pending:
@@ -98,7 +105,7 @@ def _plan_pairs(cluster: "Cluster") -> Iterator[tuple[_RandomPlan, _RandomPlan]]
     if len(classes) == n_pods:
         return
     rng = Random(0)
-    for number in range(min(_PLANS_PER_PAIR * n_pods * cluster.n_nodes, _MAX_PLANS)):
+    for number in range(min(_PLANS_PER_PAIR * n_pods * cluster.n_nodes, max_plans)):
         # Sparse plans expose a maximum or a threshold, and runs on one node a rule about neighbours.
         n_placed = rng.randint(1, len(pending)) if number % 2 else len(pending)
         n, jump_probability = rng.randrange(cluster.n_nodes), rng.random()

@@ -296,6 +296,20 @@ def test_permutation_test_of_a_slow_rule_stops_at_its_time_limit(monkeypatch):
     assert len(calls) == 2
 
 
+def test_later_indices_of_one_operation_get_fewer_random_plans(monkeypatch):
+    monkeypatch.setattr(permutations, "thread_time", lambda: 0)
+    snapshot, calls = cluster(node("n0"), *(pod(f"new-{k}") for k in range(40))), []
+
+    def n_plans():
+        calls.clear()
+        refining_classes(build_cluster)(snapshot)
+        return len(calls) // 2
+
+    with ks.tier("any", "min", lambda *plan: calls.append(plan), lambda ctx: 0):
+        assert refining_classes(lambda: [n_plans() for _ in range(4)])() == [256, 128, 86, 64]
+        assert n_plans() == 256
+
+
 @pytest.mark.parametrize("pod_field", INDEX_RULES)
 def test_static_filter_on_indices_has_exact_classes_in_a_large_round(pod_field, monkeypatch):
     rule = Rule(0, pod_field)
