@@ -95,7 +95,8 @@ victims of all tiers.""",
         further_table=FurtherTable(
             """
 These rounds keep a wide gap: more than one pod, and over 1 % for placements or 5 % for violations and
-evictions. The last column says what happens if the search continues for as long again.""",
+evictions. For the last column, a second search of the same length starts from the plan, with another seed
+and without the lower tiers.""",
             (
                 Column("shape", "{shape}"),
                 Column("nodes", "{nodes:,}"),

@@ -20,6 +20,7 @@ from .registry import BenchSpec, Column, Row, register
 
 SCHEDULER = ExternalScheduler.of("kube-scheduler", 300)
 SAME = "same pods on the same nodes, and same victims"
+REPEATABLE = "its own runs agree"
 GATES_OFF = ",".join(f"{gate}=false" for gate in GATED_FIELDS)
 
 
@@ -40,7 +41,7 @@ def agreement(greedy: Plan, runs: Sequence[Plan]) -> str:
     outcomes = set(map(decisions, runs))
     if outcomes == {decisions(greedy)}:
         return SAME
-    cause = "ties, as its own runs differ" if len(outcomes) > 1 else "unexplained"
+    cause = "ties, as its own runs differ" if len(outcomes) > 1 else REPEATABLE
     n_equal = sum(run.vector() == greedy.vector() for run in runs)
     if n_equal == len(runs):
         return f"same tiers, other nodes or victims: {cause}"
@@ -83,7 +84,7 @@ def by_result(rows: Sequence[Row]) -> list[Row]:
 
     def summary(result: str, names: Sequence[str]) -> Row:
         n_gated = sum(name in row["gated"] for name in names)
-        is_notable = result.startswith("same tiers in") or "unexplained" in result
+        is_notable = result.startswith("same tiers in") or REPEATABLE in result
         listed = ", ".join(names) if is_notable else ""
         return {"result": result, "count": len(names) - n_gated, "gated": n_gated, "names": listed}
 

@@ -78,7 +78,8 @@ def drain(
 
     Pods move in batches, so that every PodDisruptionBudget (PDB) holds and every pod runs again. The baseline
     drains nodes in name order and lets kube-scheduler place the replacements. If no order exists, the output
-    names the blocking PDB or the missing capacity. Exits with 1 unless an order is found.
+    names the blocking PDB or the missing capacity, and fixes that were tried on the whole drain. Exits with 1
+    unless an order is found.
     """
     from ..api import changes
 

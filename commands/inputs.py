@@ -264,7 +264,7 @@ effort_options = options(
         show_default=True,
         help="Return the best plan found in this time, such as 30, 30s or 5m. Excludes loading.",
     ),
-    click.option("--workers", type=int, metavar="N", help="Solver threads.  [default: available CPUs]"),
+    click.option("--workers", type=int, metavar="N", help="CPUs to use.  [default: available CPUs]"),
     click.option(
         "--seed", type=int, metavar="N", default=0, show_default=True, help="Random seed of the search."
     ),

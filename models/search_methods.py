@@ -49,13 +49,13 @@ def parse_methods(value: object) -> tuple[str, ...] | None:
         return None
     if not isinstance(names, list | tuple) or not names or not all(isinstance(name, str) for name in names):
         raise OptionError("--methods", f"must be a list of names, such as [{CP_SAT}], not {value!r}")
-    selected = dict.fromkeys(option_name(name.strip()) for name in names)
+    selected = {option_name(name.strip()): name.strip() for name in names}
     for name in selected:
         if name != "all" and name not in METHODS:
             raise OptionError("--methods", f"'{name}' is not one of all, {', '.join(METHODS)}")
     if "all" in selected:
         return None
-    for name in selected:
+    for name, as_written in selected.items():
         if (needed := METHODS[name]) and needed not in selected:
-            raise OptionError("--methods", f"{name} needs {needed}; add that")
+            raise OptionError("--methods", f"{as_written} needs {needed}; add that")
     return tuple(name for name in METHODS if name in selected)
