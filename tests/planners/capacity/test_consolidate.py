@@ -278,7 +278,8 @@ def test_emptydir_pod_moves_only_with_option():
 def test_aggregate_bounds_alone_respect_the_exhaustive_optimum(seed, monkeypatch):
     monkeypatch.setattr(joint_search, "_MAX_PAIRS", -1)  # turns off the CP-SAT model of the whole problem
     snapshot, catalogue = tiny_consolidation(seed)
-    answer = consolidate(snapshot, catalogue, apply_changes, options=OPTIONS)
+    # Without that model some rounds stay open, and use a share of any time limit.
+    answer = consolidate(snapshot, catalogue, apply_changes, options=replace(OPTIONS, time_limit=60))
     best = best_costs(snapshot, catalogue)
     assert best <= costs_of(answer.optimal) <= costs_of(answer.heuristic)
     bounds = [tier.model_copy(update={"value": tier.bound}) for tier in answer.optimal.tiers]
