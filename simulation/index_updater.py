@@ -22,7 +22,7 @@ import numpy as np
 from ..framework.build import classify
 from ..framework.definitions.plugin_reads import has_unlisted_plugin
 from ..framework.definitions.profile import Profile, profiles_of
-from ..framework.definitions.releases import RELEASES
+from ..framework.definitions.releases import release_of
 from ..framework.dra.allocation import Allocation
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
@@ -97,7 +97,7 @@ class IndexUpdater:
         self._now = now
         self._gates = base.feature_gates.known_to(base.kube_version)
         self.profiles: dict[str, Profile] = profiles_of(
-            base.configuration, RELEASES[base.kube_version], self._gates, file=base.name
+            base.configuration, release_of(base.kube_version), self._gates, file=base.name
         )
         self._slots = Slots()
         self.shapes = Shapes(self.profiles, self._gates, now, lambda: len(self._slots))
@@ -447,7 +447,7 @@ class IndexUpdater:
         forecast = [pod for each in self.forecasts for pod in each()]
         for pod in live:
             self._check_member(pod)
-        evicts_groups = RELEASES[self._base.kube_version].enabling(self._gates.on).whole_groups
+        evicts_groups = release_of(self._base.kube_version).enabling(self._gates.on).whole_groups
         has_victims = len({pod.priority for pod in (*live, *forecast)}) > 1
         self.has_groups = self._needs_groups or (evicts_groups and has_victims)
         self.shapes.distinguish_groups(on=self.has_groups)

@@ -10,7 +10,7 @@ deleted with the object that it was created for.
 Sources: KEP-4671, KEP-5832, KEP-5547, KEP-6012; kubernetes pkg/controller/job.
 """
 
-from ..framework.definitions.releases import RELEASES
+from ..framework.definitions.releases import release_of
 from ..models.kubernetes.controllers import Job
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.scheduling import (
@@ -43,7 +43,7 @@ class PodGroups:
     def __init__(self, world: World) -> None:
         self._world = world
         self._enabled = world.gates.enabled("GenericWorkload")
-        release = RELEASES[world.scenario.snapshot.kube_version]
+        release = release_of(world.scenario.snapshot.kube_version)
         self._supports_trees = world.queue.trees.enabled
         self._creates_job_gangs = (
             self._enabled and release.gang_jobs and world.gates.enabled("WorkloadWithJob")

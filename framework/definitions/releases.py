@@ -173,7 +173,7 @@ _V1_36 = Release(
     image_volumes=ImageVolumes.SUMMED,
     whole_pools=True,
     allows_several_shares_per_request=False,
-    allocator_leaks_counters=True,
+    allocator_leaks_counters=False,
     empty_offers=False,
     workload_cycle=V1_36,
     current_cycle=V1_36,
@@ -253,7 +253,6 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         current_cycle=V1_37,
         gang_jobs=False,
         whole_groups=True,
-        allocator_leaks_counters=False,
         image_volumes=ImageVolumes.AS_CONTAINERS,
         gates={
             **_V1_36.gates,
@@ -263,4 +262,16 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         },
     ),
 }
-"""All supported releases, oldest first."""
+"""All supported minor releases, oldest first, each at its newest patch."""
+
+_EARLY_PATCHES: Final[Mapping[KubeVersion, Release]] = {
+    KubeVersion.V1_36: replace(_V1_36, allocator_leaks_counters=True),  # kubernetes/kubernetes#140663
+}
+"""The rules of the patches before `CURRENT_SINCE_PATCH`."""
+
+
+def release_of(version: KubeVersion) -> Release:
+    """Return the rules of a minor release, or of one of its earlier patches."""
+    if version in RELEASES:
+        return RELEASES[version]
+    return replace(_EARLY_PATCHES.get(version.minor, RELEASES[version.minor]), version=version)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.semver import parse_version
-from ..definitions.releases import RELEASES
+from ..definitions.releases import release_of
 from .cel.program import EvaluationError, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .checker_pools import PublishedPool, PublishedPools
@@ -81,7 +81,7 @@ class PublishedDevices:
             if self.partitions_enabled
             or not (item.spec.shared_counters or item.spec.per_device_node_selection is not None)
         ]
-        self.release = RELEASES[snapshot.kube_version]
+        self.release = release_of(snapshot.kube_version)
         self._pools = PublishedPools(
             self.slices, snapshot.resource_slices, self.release, partitions=self.partitions_enabled
         )

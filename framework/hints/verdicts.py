@@ -14,7 +14,7 @@ from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ..definitions.profile import Profile, profiles_of
-from ..definitions.releases import RELEASES
+from ..definitions.releases import release_of
 from ..events.changes import Occurrence, identity, occurrences
 from ..events.events import ClusterEvent
 from ..events.objects import ObjectStore
@@ -143,7 +143,7 @@ def _judge_event(hints: HintMap, plugin: str, pod: Pod, occurrence: Occurrence) 
 
 def _profile(case: HintCase, gates: FeatureGates, version: KubeVersion) -> Profile:
     """Return the pending pod's profile; without a configuration, all pods use the default one."""
-    profiles = profiles_of(case.configuration, RELEASES[version], gates)
+    profiles = profiles_of(case.configuration, release_of(version), gates)
     if case.configuration is None:
         [profile] = profiles.values()
         return profile

@@ -28,7 +28,7 @@ from ..definitions import names
 from ..definitions.arrays import ArrayPool, Bools, Ints
 from ..definitions.domains import Domains
 from ..definitions.profile import Profile, profiles_of
-from ..definitions.releases import RELEASES
+from ..definitions.releases import release_of
 from ..definitions.resources import FIRST_RESOURCES
 from .affinity import TermParser
 from .caches import QUEUE_INDEPENDENT, Dependency, cached, cached_attribute
@@ -146,7 +146,7 @@ class Cluster:
         self.node_names = tuple(node.name for node in snapshot.nodes)
         self.node_index = {name: n for n, name in enumerate(self.node_names)}
         self.n_nodes = len(self.node_names)
-        self.release = RELEASES[snapshot.kube_version].enabling(self.gates.on)
+        self.release = release_of(snapshot.kube_version).enabling(self.gates.on)
         self.profiles = profiles_of(snapshot.configuration, self.release, self.gates, file=snapshot.name)
         if snapshot.quotas:
             self.profiles = {name: profile.with_quotas() for name, profile in self.profiles.items()}

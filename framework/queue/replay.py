@@ -14,7 +14,7 @@ from ...models.inputs.recordings import Step, Timeline
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
-from ..definitions.releases import RELEASES
+from ..definitions.releases import release_of
 from ..definitions.workload_cycles import PROPOSAL
 from ..events.objects import ObjectStore
 from .clock import VirtualClock, from_seconds, to_seconds
@@ -86,7 +86,7 @@ class _Replay:
         )
         # From 1.36 on, popping a pod also pops the rest of its group. Earlier releases, whose workload cycle
         # is `PROPOSAL`, pop one pod at a time.
-        cycle = RELEASES[version].workload_cycle
+        cycle = release_of(version).workload_cycle
         self._pops_whole_groups = gates.enabled("GenericWorkload") and cycle is not PROPOSAL
         self._handlers = EventHandlers(self._queue)
         self._popped: dict[str, QueuedPod] = {}

@@ -24,7 +24,7 @@ from ...models.kubernetes.pod import Pod
 from ...models.released_names import with_released_names
 from ..definitions.arrays import Ints
 from ..definitions.profile import profiles_of
-from ..definitions.releases import RELEASES
+from ..definitions.releases import release_of
 from ..events import events
 from ..events.changes import Occurrence, identity, pod_events, schedulable_change
 from ..events.events import ClusterEvent
@@ -133,9 +133,9 @@ class SchedulingQueue:
         self._pop_early = gates.enabled("SchedulerPopFromBackoffQ")
         self.sequence = 0
         self._cycle_of_latest_event = -1  # upstream's moveRequestCycle
-        profiles = profiles_of(configuration, RELEASES[version], gates)
+        profiles = profiles_of(configuration, release_of(version), gates)
         hints = {name: HintMap(profile, objects, gates) for name, profile in profiles.items()}
-        gangs = Gangs(objects, gates, profiles, RELEASES[version].workload_cycle)
+        gangs = Gangs(objects, gates, profiles, release_of(version).workload_cycle)
         self._evaluator = HintEvaluator(hints, self.counts, gangs.is_incomplete)
         self.has_time_hints = any(each.registers(TIME_PASSED) for each in hints.values())
         self.trees = gangs.trees

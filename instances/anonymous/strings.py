@@ -50,7 +50,7 @@ from ...models.kubernetes.annotations import (
 from ...models.kubernetes.distributions import VERSION_MARKS
 from ...models.kubernetes.images import normalized
 from ...models.kubernetes.kinds import API_GROUPS, CUSTOM_KINDS, KINDS
-from ...models.kubernetes.kube_version import minor_of
+from ...models.kubernetes.kube_version import minor_of, patch_of
 from ...models.kubernetes.kueue import GATED_BY, SLICE_LAYERS, UNCONSTRAINED, SliceLayer
 from ...models.kubernetes.label_selectors import int64
 from ...models.kubernetes.node import ZONE
@@ -131,9 +131,10 @@ _FIELD_NAME: Final = re.compile(r"[A-Z]\w*\.[\w.]+(=Other)?")
 
 
 def _release(version: str) -> str:
-    """Reduce a version to its release and distribution."""
-    mark = next((f".0{mark}0" for mark in VERSION_MARKS if mark in version), "")
-    return f"v1.{minor}{mark}" if (minor := minor_of(version)) else ""
+    """Reduce a version to its patch release and distribution."""
+    patch = "" if patch_of(version) is None else f".{patch_of(version)}"
+    mark = next((f"{mark}0" for mark in VERSION_MARKS if mark in version), "")
+    return f"v1.{minor}{patch}{mark}" if (minor := minor_of(version)) else ""
 
 
 _NUMBER_WITH_UNITS: Final = re.compile(r"([\d.]+([KMGT]i?|k|h|[mun]?s|m))+|[-+:.\dTZe]+")  # or a time

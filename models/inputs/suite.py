@@ -245,7 +245,7 @@ def violates_bound(sense: Sense, value: float, bound: float) -> bool:
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
     """Describe a round's release, gates, preference, rights and extensions, for `KnownInstance.rules`."""
-    parts = [f"kube-scheduler {instance.kube_version.value}"]
+    parts = [f"kube-scheduler {instance.kube_version.minor}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
     # From its release in `SINCE`, a gate is on anyway, so enabling it changes nothing.
     parts += [f"{gate}=true" for gate in instance.gates_on if SINCE[gate] > instance.kube_version]

@@ -148,5 +148,5 @@ def _with_release(case: Case, snapshot: Snapshot) -> Case:
     """Name the release in the manifests, unless it is the default."""
     if snapshot.kube_version == DEFAULT_KUBE_VERSION:
         return case
-    info = SnapshotInfo.raw(snapshot.now, server_version=f"v{snapshot.kube_version.value}.0")
+    info = SnapshotInfo.raw(snapshot.now, server_version=f"v{snapshot.kube_version.value}")
     return [*(item for item in case if item["kind"] != info["kind"]), info]

@@ -41,6 +41,10 @@ def cpu(cores):
     [
         ("v1.35.2-gke.1", ("v1.33.0", "v1.34.0"), "1.35", "the API server"),
         ("", ("v1.9.0", "v1.34.3+k3s1"), "1.34", "the newest kubelet"),
+        ("v1.36.2-gke.1", ("v1.36.3", ""), "1.36.2", "kube-scheduler 1.36.2,"),
+        ("", ("v1.35.9", "v1.36.0"), "1.36.0", "the newest kubelet"),
+        ("", ("v1.36.2", "v1.36.10"), "1.36", "the newest kubelet"),
+        ("v1.36", ("v1.36.1", ""), "1.36", "the API server"),
         ("v1.30.1", ("", ""), "1.33", "nearest supported release to 1.30"),
         ("", ("fake", ""), "1.36", ""),
     ],

@@ -1,4 +1,4 @@
-"""The allocator of 1.36 loses counters while it backtracks. That affects greedy, but not optimal plans."""
+"""The allocator of 1.36.2 loses counters while it backtracks. That affects greedy, but not optimal plans."""
 
 import pytest
 from support.assertions.plans import failure_report, solve_and_replay
@@ -12,9 +12,8 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 
 @pytest.mark.parametrize("seed", range(200, 200 + few_or_all(20, 40)))
 def test_leaked_counters_do_not_change_optimum(seed):
-    """kubestow's 1.34 has no such leak; in these rounds, the two releases are otherwise the same."""
     plans = {}
-    for version in (KubeVersion.V1_34, KubeVersion.V1_36):
+    for version in (KubeVersion.V1_36, KubeVersion("1.36.2")):
         snapshot = cluster(*partitioned_objects(seed), release=version)
         plans[version], greedy = solve_and_replay(snapshot)
         assert plans[version].vector() <= greedy.vector(), failure_report(snapshot, "worse than greedy")
@@ -26,7 +25,7 @@ def test_leaked_counters_do_not_change_optimum(seed):
 def test_generated_rounds_leak_counters():
     lost = 0
     for seed in range(120):
-        probe = PodProbe(*partitioned_objects(seed), name="p0")
+        probe = PodProbe(*partitioned_objects(seed), name="p0", release="1.36.2")
         result = probe.framework.filter_all(probe.state, probe.pod)
         for n in range(probe.cluster.n_nodes):
             greedy_allocates = result.status(n).ok

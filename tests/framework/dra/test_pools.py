@@ -14,7 +14,7 @@ from support.builders.devices import (
     slice_,
     slice_on,
 )
-from support.runners.filters import PodProbe, run_pass, status_text
+from support.runners.filters import PodProbe, status_text
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.dra.checker_view import PublishedDevices
@@ -191,8 +191,9 @@ TAINTED_PARTITION = partition("g0", taints=[("worn", "NoSchedule")])
 @pytest.mark.parametrize(
     "release, count, expected",
     [
-        pytest.param("1.36", 1, "", id="1.36 fits one device despite the leak"),
-        pytest.param("1.36", 2, CANNOT_ALLOCATE, id="1.36 cannot fit two devices after the leak"),
+        pytest.param("1.36.2", 1, "", id="1.36.2 fits one device despite the leak"),
+        pytest.param("1.36", 2, "", id="the newest 1.36 has no leak"),
+        pytest.param("1.36.2", 2, CANNOT_ALLOCATE, id="1.36.2 cannot fit two devices after the leak"),
         pytest.param("1.34", 2, "", id="1.34 is modelled without the leak"),
     ],
 )
@@ -223,8 +224,7 @@ def test_optimal_plan_is_not_limited_by_leaked_counters():
         pod_with_claims("p", "c"),
         claim("c", request("r", count=2)),
     ]
-    assert run_pass(*objects)["p"]["result"] == "unschedulable"
-    optimal, greedy = solve_both(cluster(*objects), SolveOptions(workers=1))
+    optimal, greedy = solve_both(cluster(*objects, release="1.36.2"), SolveOptions(workers=1))
     assert optimal.placed() == {"default/p": "a"}
     assert greedy.placed() == {}
     assert optimal.stats.verified
@@ -240,6 +240,8 @@ def test_search_leaks_counters_of_device_failing_constraint():
     ]
     slices = [slice_on("a", *devices, of=2), slice_("n", pool="a", of=2, counters=CARD)]
     resource_claim = claim("c", request("r", count=2), match="numa")
-    probe = PodProbe(node("a"), device_class(), *slices, pod_with_claims("p", "c"), resource_claim)
+    probe = PodProbe(
+        node("a"), device_class(), *slices, pod_with_claims("p", "c"), resource_claim, release="1.36.2"
+    )
     assert status_text(probe.framework.filter_all(probe.state, probe.pod).status(0)) == CANNOT_ALLOCATE
     assert probe.framework.filter_node(probe.state, probe.pod, 0).ok

@@ -10,7 +10,10 @@ from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from support.paths import DATA
 
-SAMPLES = {KubeVersion.V1_34: DATA / "conformance", KubeVersion.V1_36: DATA / "conformance-1.36"}
+SAMPLES = {
+    KubeVersion.parse("1.34.1"): DATA / "conformance",
+    KubeVersion.parse("1.36.2"): DATA / "conformance-1.36",
+}
 DEVICE_FIELDS = ("request", "driver", "pool", "device", "consumedCapacity")
 
 GATES = {
