@@ -178,7 +178,7 @@ def _lacks_counters(device: Device, counters: Counters, claims: ClaimState) -> b
     if not device.counters or claims.is_held(device.identity):
         return False
     return any(
-        amount + sum(used for holder, used in counters.consumers[k].items() if claims.is_held(holder))
+        amount + sum(used for holder, used in counters.consumers_of(k).items() if claims.is_held(holder))
         > counters.values[k]
         for k, amount in device.counters
     )

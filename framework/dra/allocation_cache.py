@@ -123,8 +123,8 @@ class AllocationCache:
         counter_numbers = {number for device in devices for number, _ in device.counters}
         for number in sorted(counter_numbers):
             freed = counters.without_limit(number)
-            if allocate(view, self._specs, claims, freed, self._options) is not None:
-                amounts = (amount for i, amount in counters.consumers[number].items() if claims.is_held(i))
+            if allocate(view, self._specs, claims.current_usage(), freed, self._options) is not None:
+                amounts = (amount for i, amount in counters.consumers_of(number).items() if claims.is_held(i))
                 value = counters.values[number]
                 exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
         return exhausted
@@ -135,7 +135,7 @@ class AllocationCache:
             return AllocatorResult(ERROR, error=AllocatorError(self._inventory.error))
         try:
             view, counters = self._inventory.view(n), self._inventory.counters
-            picks = allocate(view, self._specs, claims, counters, self._options)
+            picks = allocate(view, self._specs, claims.current_usage(), counters, self._options)
         except SearchTimeout:
             return AllocatorResult(TIMEOUT)
         except InvalidPoolsError:

@@ -27,20 +27,30 @@ def candidates(view: View, selection: Selection | None) -> tuple[DeviceCandidate
         return ()
     matches: tuple[DeviceCandidate, ...] | None = view.cache.get(selection.number)
     if matches is None:
-        matches = view.cache[selection.number] = tuple(_scan(view, selection))
+        shape, devices = view.shape(selection.attributes), view.devices
+        if shape not in selection.positions:
+            selection.positions[shape] = list(_scan(view, selection))
+        matches = view.cache[selection.number] = tuple(
+            [
+                DeviceCandidate(None if k is None else devices[k], error)
+                for k, error in selection.positions[shape]
+            ]
+        )
     return matches
 
 
-def _scan(view: View, selection: Selection) -> Iterator[DeviceCandidate]:
-    """Yield the candidates of a selection among the pools that one node can access."""
+def _scan(view: View, selection: Selection) -> Iterator[tuple[int | None, AllocatorError | None]]:
+    """Yield the candidates of a selection, with each device as its position in the view."""
+    start = 0
     for pool in view.pools:
         if pool.invalid and not view.skips_invalid_pools:
-            yield DeviceCandidate(None, AllocatorError(f"pool {pool.name} is invalid: {pool.invalid}"))
-        for device in pool.devices:
+            yield None, AllocatorError(f"pool {pool.name} is invalid: {pool.invalid}")
+        for position, device in enumerate(pool.devices, start):
             if device.has_disabled_binding_conditions:
                 continue
             match = selection.match(device)
             if isinstance(match, AllocatorError):
-                yield DeviceCandidate(device, match)
+                yield position, match
             elif match and device.accessible_from(view.node):
-                yield DeviceCandidate(device, None)
+                yield position, None
+        start += len(pool.devices)

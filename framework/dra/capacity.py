@@ -19,6 +19,20 @@ Amounts = dict[str, Fraction]
 """Amounts by the fully qualified name of their capacity."""
 
 
+UsageLimits = tuple[tuple[str, int, int], ...]
+"""For each capacity, its name and the most that others may consume, as a numerator and a denominator."""
+
+
+def is_within(used: Amounts, limits: UsageLimits) -> bool:
+    """Whether no consumed amount exceeds its limit. Comparing `Fraction`s takes several times as long."""
+    for name, limit, scale in limits:
+        if name in used:
+            numerator, denominator = used[name].as_integer_ratio()
+            if numerator * scale > limit * denominator:
+                return False
+    return True
+
+
 def rounded(requested: Fraction | None, capacity: api.DeviceCapacity) -> Fraction | None:
     """Return the amount consumed of a capacity; None if its policy allows no sufficient amount."""
     policy = capacity.request_policy

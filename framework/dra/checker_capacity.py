@@ -62,10 +62,15 @@ def _allowed_by_policy(amount: Fraction, capacity: api.DeviceCapacity) -> bool:
     if policy is None or amount == policy.default:
         return True
     if policy.valid_range is not None:
-        minimum, maximum, step = policy.valid_range.min or 0, policy.valid_range.max, policy.valid_range.step
-        if amount < minimum or (maximum is not None and amount > maximum):
+        minimum, maximum, step = (
+            policy.valid_range.min or _ZERO,
+            policy.valid_range.max,
+            policy.valid_range.step,
+        )
+        above_minimum = _exact(amount) - _exact(minimum)
+        if above_minimum < 0 or (maximum is not None and _exact(amount) > _exact(maximum)):
             return False
-        return not step or (amount - minimum) % step == 0
+        return not step or above_minimum % _exact(step) == 0
     return not policy.valid_values or amount in policy.valid_values
 
 
@@ -150,7 +155,7 @@ def _usage_by_device(
 
 def _capacity_faults(published: PublishedDevice, shares: Sequence[DeviceResult]) -> Iterator[str]:
     for name, capacity in _capacities(published).items():
-        total = sum((dict(result.consumed).get(name, _ZERO) for result in shares), _ZERO)
+        total = Fraction(sum([_exact(dict(result.consumed).get(name, _ZERO)) for result in shares]))
         if total > capacity.value:
             available, consumed = format_quantity(capacity.value), format_quantity(total)
             yield (
@@ -166,37 +171,39 @@ def _counter_faults(
 
     A slice with both devices and counters keeps its counters to itself. Other counters belong to the pool.
     """
-    # A counter's key is its scope (the pool, or the pool and a slice), its set's name, and its own name.
-    consumption_of: dict[tuple[str, ...], Fraction] = {}
-    value_of: dict[tuple[str, ...], Fraction] = {}
-    newly_consumed: set[tuple[str, ...]] = set()
+    # A counter set's key is its scope (the pool, or the pool and a slice) and its name.
+    declared: dict[tuple[str, ...], Mapping[str, api.Counter]] = {}
+    consumers: dict[tuple[str, ...], list[tuple[Mapping[str, api.Counter], bool]]] = {}
     for slice_ in slices:
         spec = slice_.spec
-        pool = (spec.driver, spec.pool.name, str(spec.pool.generation))
+        driver, pool_name = spec.driver, spec.pool.name
+        pool = (driver, pool_name, str(spec.pool.generation))
         declared_scope = (*pool, slice_.name) if spec.devices else pool
         for counter_set in spec.shared_counters:
-            for name, counter in counter_set.counters.items():
-                value_of[*declared_scope, counter_set.name, name] = counter.value
+            key = (*declared_scope, counter_set.name)
+            declared[key] = (
+                {**declared[key], **counter_set.counters} if key in declared else counter_set.counters
+            )
         consumed_scope = (*pool, slice_.name) if spec.shared_counters else pool
         for device in spec.devices:
-            if (
-                not device.consumes_counters
-                or (id_ := (spec.driver, spec.pool.name, device.name)) not in allocated
-            ):
-                continue
-            for consumption in device.consumes_counters:
-                for name, counter in consumption.counters.items():
-                    key = (*consumed_scope, consumption.counter_set, name)
-                    consumption_of[key] = consumption_of.get(key, Fraction(0)) + counter.value
-                    if id_ in newly_allocated:
-                        newly_consumed.add(key)
-    for key in newly_consumed:
-        if consumption_of[key] > value_of.get(key, Fraction(0)):
-            available, consumed = (
-                format_quantity(value_of.get(key, Fraction(0))),
-                format_quantity(consumption_of[key]),
-            )
-            yield f"counter {'/'.join(key)}: {consumed} consumed, but the capacity is {available}"
+            if (id_ := (driver, pool_name, device.name)) in allocated:
+                for item in device.consumes_counters:
+                    key = (*consumed_scope, item.counter_set)
+                    consumers.setdefault(key, []).append((item.counters, id_ in newly_allocated))
+    for key, entries in consumers.items():
+        values = declared.get(key, {})
+        for name in {name: None for counters, is_new in entries if is_new for name in counters}:
+            total = sum([_exact(counters[name].value) for counters, _ in entries if name in counters])
+            value = values[name].value if name in values else _ZERO
+            if total > _exact(value):
+                available, consumed = format_quantity(value), format_quantity(Fraction(total))
+                yield f"counter {'/'.join(key)}/{name}: {consumed} consumed, but the capacity is {available}"
+
+
+def _exact(amount: Fraction) -> Fraction | int:
+    """Return an amount as an integer if it is one, since their arithmetic is far faster."""
+    numerator, denominator = amount.as_integer_ratio()
+    return numerator if denominator == 1 else amount
 
 
 def _qualified_name(driver: str, name: str) -> str:

@@ -62,6 +62,7 @@ class PublishedPools:
     ) -> None:
         self._validates_whole_pools = release.whole_pools
         self._partitions = partitions
+        self._consumed: dict[tuple[int, ...], set[tuple[str, str]]] = {}
         self._pools = _by_pool(enabled)
         self._all_pools = self._pools if len(all_slices) == len(enabled) else _by_pool(all_slices)
         # Node name -> (position, name) of its local pools. Pools that several nodes may see are under "".
@@ -122,8 +123,14 @@ class PublishedPools:
         pool_counters = {counter for item in counter_slices for counter in _declared_counters(item)}
         # A slice that declares counters of its own may consume only those.
         return all(
-            _consumed_counters(item) <= (_declared_counters(item) or pool_counters) for item in pool_slices
+            self._consumed_by(item) <= (_declared_counters(item) or pool_counters) for item in pool_slices
         )
+
+    def _consumed_by(self, item: api.ResourceSlice) -> set[tuple[str, str]]:
+        key = tuple([id(device.consumes_counters) for device in item.spec.devices])  # shared if equal
+        if key not in self._consumed:
+            self._consumed[key] = _consumed_counters(item)
+        return self._consumed[key]
 
 
 def _has_duplicates(names: list[str]) -> bool:
@@ -175,7 +182,7 @@ def _pool_from_visible(
     a whole instead, and the result also lists the slices that the node does not see.
     """
     counter_slices = [item for item in slices if _is_counter_slice(item)]
-    visible = [item for item in slices if item not in counter_slices and sees(node, item)]
+    visible = [item for item in slices if not _is_counter_slice(item) and sees(node, item)]
     if not visible:
         return None
     newest = max(item.spec.pool.generation for item in (*visible, *counter_slices))

@@ -5,12 +5,13 @@ errors.
 """
 
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.semver import parse_version
 from ..definitions.releases import release_of
-from .cel.program import EvaluationError, compiled, device_values
+from .cel.program import EvaluationError, attributes_of, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .checker_pools import PublishedPool, PublishedPools
 
@@ -96,13 +97,15 @@ class PublishedDevices:
         """Return the devices that a node can access."""
         accessible = self._accessible.get(node.name)
         if accessible is None:
-            published = (
-                PublishedDevice(item, device)
-                for pool in self.pools(node)
-                for item in pool.slices
-                for device in item.spec.devices
-            )
-            accessible = {device.id: device for device in published if device.accessible_from(node)}
+            accessible = {}
+            for pool in self.pools(node):
+                for item in pool.slices:
+                    devices: Sequence[api.Device] = item.spec.devices
+                    if item.spec.per_device_node_selection:
+                        devices = [device for device in devices if _includes_node(device, node)]
+                    elif not _includes_node(item.spec, node):
+                        continue
+                    accessible.update({(*pool.name, d.name): PublishedDevice(item, d) for d in devices})
             self._accessible[node.name] = accessible
         return accessible
 
@@ -159,11 +162,12 @@ class PublishedDevices:
         """Whether a device matches all CEL selectors; one that fails on it counts as no match."""
         device = published.device
         expressions = tuple(["" if item.cel is None else item.cel.expression for item in selectors])
+        names = _spellings_read(expressions)
         # The snapshot's devices share equal attributes and capacities in memory.
         key = (
             expressions,
             published.driver,
-            id(device.attributes),
+            id(device.attributes) if names is None else tuple(map(id, map(device.attributes.get, names))),
             id(device.capacity or None),
             self.allows_shares(device),
         )
@@ -263,6 +267,13 @@ class NodeAccess:
                 return self._all_nodes
             named.update(fields[0].values)
         return self._all_nodes & named
+
+
+@lru_cache(maxsize=4096)
+def _spellings_read(expressions: tuple[str, ...]) -> tuple[str, ...] | None:
+    """Return the attributes that selectors read, with and without their domains; None for all."""
+    names = attributes_of(map(compiled, expressions))
+    return None if names is None else (*names, *(name.partition("/")[2] for name in names))
 
 
 def _selects(selector: "NodeSelector", node: "Node") -> bool:

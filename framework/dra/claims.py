@@ -12,7 +12,7 @@ from typing import Any, Final
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.features import FeatureGates
-from .capacity import Amounts, consumption
+from .capacity import Amounts, UsageLimits, capacities, consumption
 from .devices import Device
 from .selection import AllocatorError, Selection, Selections
 
@@ -60,6 +60,7 @@ class Alternative:
     capacity_requests: Mapping[str, Fraction]
     error: AllocatorError | None
     _consumption: dict[int, Amounts | None] = field(default_factory=dict)
+    _usage_limits: dict[int, UsageLimits] = field(default_factory=dict)
 
     @property
     def names(self) -> frozenset[str]:
@@ -73,6 +74,16 @@ class Alternative:
                 device.spec, device.id.driver, self.capacity_requests
             )
         return self._consumption[device.capacity_class]
+
+    def usage_limits(self, device: Device) -> UsageLimits:
+        """Return how much of a device others may consume for its `consumption` to still fit."""
+        if device.capacity_class not in self._usage_limits:
+            available = capacities(device.spec, device.id.driver)
+            self._usage_limits[device.capacity_class] = tuple(
+                (name, *(available[name].value - amount).as_integer_ratio())
+                for name, amount in (self.consumption(device) or {}).items()
+            )
+        return self._usage_limits[device.capacity_class]
 
 
 @dataclass(slots=True, eq=False)
@@ -102,7 +113,11 @@ class Constraint:
 
     def covers(self, alternative: Alternative) -> bool:
         """Whether the constraint applies to an alternative's devices."""
-        return not self.requests or not self.requests.isdisjoint(alternative.names)
+        return (
+            not self.requests
+            or alternative.request in self.requests
+            or alternative.result_name in self.requests
+        )
 
 
 @dataclass(slots=True, eq=False)
@@ -115,6 +130,8 @@ class ClaimSpec:
         Equal for equal claims.
     constraint_error : AllocatorError or None
         The error for an empty or feature-gated constraint.
+    attributes : tuple of str, or None
+        The attributes that its selectors and constraints read; None if they may read any.
     cache : dict
         A cache of derived data.
     """
@@ -124,6 +141,13 @@ class ClaimSpec:
     constraints: tuple[Constraint, ...]
     constraint_error: AllocatorError | None
     cache: dict[Any, Any] = field(default_factory=dict)
+    attributes: tuple[str, ...] | None = field(init=False)
+
+    def __post_init__(self) -> None:
+        selections = (item.selection for request in self.requests for item in request.alternatives)
+        read = [selection.attributes for selection in selections if selection is not None]
+        read.append(tuple(constraint.attribute for constraint in self.constraints))
+        self.attributes = None if None in read else tuple(sorted({a for names in read for a in names or ()}))
 
 
 class ClaimSpecs:

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from ..definitions.arrays import Bools
-from .counters import CounterScope
+from .counters import NO_DEMAND, CounterDemand, CounterScope
 
 
 class DeviceId(NamedTuple):
@@ -106,8 +106,8 @@ class Device:
         The nodes that can access it, among those that match its slice; None for all of these.
     shared : bool
         Whether several allocations may hold it at once (and the gate is on).
-    counters : tuple of (int, Fraction)
-        Its consumption of each counter (`Counters`).
+    demand : CounterDemand
+        Its consumption of the counters of its slice's scope. Equal devices of equal scopes share the object.
     needs_disabled_gate : bool
         Whether it needs a disabled gate. It still counts in a request for all devices.
     has_disabled_binding_conditions : bool
@@ -126,10 +126,18 @@ class Device:
     attributes: dict[str, Attribute]
     nodes: Bools | None
     shared: bool
-    counters: tuple[tuple[int, Fraction], ...]
     needs_disabled_gate: bool
     has_disabled_binding_conditions: bool
     taints: tuple[api.DeviceTaint, ...] = ()
+    demand: CounterDemand = NO_DEMAND
+
+    @property
+    def counters(self) -> tuple[tuple[int, Fraction], ...]:
+        """Its consumption of each counter, by number (`Counters`)."""
+        if self.demand is NO_DEMAND:
+            return ()
+        first = self.slice.scope.first
+        return tuple([(first + k, amount) for k, amount in self.demand.amounts])
 
     def accessible_from(self, n: int) -> bool:
         """Whether node n can access the device, given that n matches its slice."""
@@ -173,6 +181,10 @@ class View:
         One of these nodes.
     skips_invalid_pools : bool
         Whether invalid pools are skipped; otherwise reaching one is an error.
+    shapes : dict
+        The numbers of the shapes, shared by all views of a cluster.
+    devices : tuple of Device
+        Those of all its pools, in order.
     cache : dict
         A cache of derived data.
     """
@@ -181,3 +193,42 @@ class View:
     node: int
     skips_invalid_pools: bool
     cache: dict[Any, Any] = field(default_factory=dict)
+    shapes: dict[Any, int] = field(default_factory=dict)
+    devices: tuple[Device, ...] = field(init=False)
+
+    def __post_init__(self) -> None:
+        self.devices = tuple([device for pool in self.pools for device in pool.devices])
+
+    def shape(self, attributes: tuple[str, ...] | None) -> int:
+        """Return a number that is equal for views with equivalent devices at each position.
+
+        Only the given attributes count, or all if None. On views of one shape with equal usage, claims
+        that read only these attributes get the devices at the same positions. Call this only once the
+        devices have their taints (`DeviceIndex.selections`).
+        """
+        shape: int | None = self.cache.get(("shape", attributes))
+        if shape is None:
+            key: object = self
+            if not any(pool.invalid or pool.incomplete for pool in self.pools):
+                scopes: dict[CounterScope, int] = {}
+                key = (
+                    attributes,
+                    *[
+                        (
+                            device.content
+                            if attributes is None
+                            else tuple(map(device.attributes.get, attributes)),
+                            device.capacity_class,  # which includes the driver
+                            device.shared,
+                            id(device.demand),
+                            scopes.setdefault(device.slice.scope, len(scopes)),
+                            device.taints,
+                            device.needs_disabled_gate,
+                            device.has_disabled_binding_conditions,
+                            device.accessible_from(self.node),
+                        )
+                        for device in self.devices
+                    ],
+                )
+            shape = self.cache["shape", attributes] = self.shapes.setdefault(key, len(self.shapes))
+        return shape

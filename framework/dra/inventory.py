@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from ...models.kubernetes import resource_api as api
+from ...models.memory import bulk_allocation
 from ..definitions.arrays import Bools, Ints
 from ..index.node_selection import selector_mask
 from .counters import Counters, CounterScope
@@ -72,6 +73,9 @@ class Inventory:
         # Devices share equal attributes and capacities in memory, which are slow to compare by value.
         self._attributes_by_id: dict[tuple[int, str], tuple[dict[str, Attribute], int]] = {}
         self._capacities_by_id: dict[tuple[int, str], tuple[int, int]] = {}
+        self._attribute_by_id: dict[tuple[int, str, str], tuple[str, Attribute]] = {}
+        self._pool_scopes: dict[tuple[PoolId, int], CounterScope] = {}
+        self._shapes: dict[Any, int] = {}
         self._views: dict[tuple[int | None, ...], View] = {}
         self._view_of_node: dict[int, View] = {}
 
@@ -86,7 +90,9 @@ class Inventory:
         with_devices = [item for item in enabled if item.spec.devices or not item.spec.shared_counters]
         self._slices = [self._slice(number, item) for number, item in enumerate(with_devices)]
         self._pools = self._pool_validator(counter_slices)
-        self.devices: tuple[Device, ...] = tuple(self._make_devices())
+        with bulk_allocation():
+            self.devices: tuple[Device, ...] = tuple(self._make_devices())
+            self._number_counters()
         self._local_slices: dict[int, list[Slice]] = {}  # by node
         self._multi_node_slices: list[Slice] = []
         for slice_ in self._slices:
@@ -124,14 +130,14 @@ class Inventory:
                 mask = self._node_mask(device, f"device {device.name} in slice {item.name}")
                 nodes = None if nodes is None or mask is None else nodes | mask
         if spec.shared_counters:
-            scope = CounterScope(self.counters, number, spec.shared_counters)
+            scope = CounterScope(spec.shared_counters)
         else:
             generation = spec.pool.generation
             same_generation = [
                 other for other in self._counter_slices.get(pool, ()) if other.pool.generation == generation
             ]
             sets = [counter_set for other in same_generation for counter_set in other.shared_counters]
-            scope = CounterScope(self.counters, (pool, generation), sets)
+            scope = self._pool_scopes.setdefault((pool, generation), CounterScope(sets))
         return Slice(number, item.name, spec, nodes, scope)
 
     def _node_mask(self, item: api.ResourceSliceSpec | api.Device, where: str) -> Bools | None:
@@ -155,49 +161,71 @@ class Inventory:
     def _make_devices(self) -> Iterator[Device]:
         number = 0
         for slice_ in self._slices:
-            devices = [self._device(number + k, slice_, spec) for k, spec in enumerate(slice_.spec.devices)]
-            slice_.devices = tuple(devices)
-            number += len(devices)
-            yield from devices
+            slice_.devices = tuple(self._devices_of(slice_, number))
+            number += len(slice_.devices)
+            yield from slice_.devices
 
-    def _device(self, number: int, slice_: Slice, spec: api.Device) -> Device:
-        """Build a device, and register its identity, content, capacity class and counter consumption."""
-        driver, pool = slice_.pool
-        shared = self._sharing_enabled and spec.allow_multiple_allocations
-        attributes, attributes_number = self._attributes_of(spec, driver)
-        capacity_class, amounts_number = self._capacity_numbers(spec, driver)
-        content = (driver, attributes_number, amounts_number, shared)
-        id_ = DeviceId(driver, pool, spec.name)
-        identity = self.identify(id_)
-        where = f"device {spec.name} in slice {slice_.name}"
-        uses_binding_conditions = bool(spec.binding_conditions)
-        device = Device(
-            number=number,
-            identity=identity,
-            content=self._content_numbers.setdefault(content, len(self.contents)),
-            capacity_class=capacity_class,
-            id=id_,
-            spec=spec,
-            slice=slice_,
-            attributes=attributes,
-            nodes=self._node_mask(spec, where) if slice_.per_device else None,
-            shared=shared,
-            counters=slice_.scope.record_consumption(spec, identity),
+    def _number_counters(self) -> None:
+        by_scope: dict[CounterScope, list[Device]] = {}
+        for slice_ in self._slices:
+            if slice_.scope.sets:
+                by_scope.setdefault(slice_.scope, []).extend(slice_.devices)
+        for scope, devices in by_scope.items():
+            self.counters.add(scope, [d.spec for d in devices], [d.identity for d in devices])
+            for device, demand in zip(devices, scope.layout.demands, strict=True):
+                device.demand = demand
+
+    def _devices_of(self, slice_: Slice, first_number: int) -> Iterator[Device]:
+        """Build a slice's devices, and register their identities, contents and capacity classes."""
+        (driver, pool), per_device = slice_.pool, slice_.per_device
+        for number, spec in enumerate(slice_.spec.devices, first_number):
+            shared = self._sharing_enabled and spec.allow_multiple_allocations
+            attributes, attributes_number = self._attributes_of(spec, driver)
+            capacity_class, amounts_number = self._capacity_numbers(spec, driver)
+            key = (driver, attributes_number, amounts_number, shared)
+            content = self._content_numbers.setdefault(key, len(self.contents))
+            id_ = DeviceId(driver, pool, spec.name)
+            nodes = (
+                self._node_mask(spec, f"device {spec.name} in slice {slice_.name}") if per_device else None
+            )
             # A device that consumes counters can only be allocated with DRAPartitionableDevices.
-            needs_disabled_gate=bool(spec.consumes_counters) and not self._partitions_enabled,
-            has_disabled_binding_conditions=uses_binding_conditions and not self._binding_conditions_enabled,
-        )
-        if device.content == len(self.contents):
-            self.contents.append(device)
-        return device
+            needs_disabled_gate = not self._partitions_enabled and bool(spec.consumes_counters)
+            has_disabled_conditions = not self._binding_conditions_enabled and bool(spec.binding_conditions)
+            device = Device(
+                number,
+                self.identify(id_),
+                content,
+                capacity_class,
+                id_,
+                spec,
+                slice_,
+                attributes,
+                nodes,
+                shared,
+                needs_disabled_gate,
+                has_disabled_conditions,
+            )
+            if content == len(self.contents):
+                self.contents.append(device)
+            yield device
 
     def _attributes_of(self, spec: api.Device, driver: str) -> tuple[dict[str, Attribute], int]:
-        """Return a device's attributes, and a number that is equal for equal ones."""
-        if (key := (id(spec.attributes), driver)) not in self._attributes_by_id:
-            attributes = _attributes(spec, driver, lists=self._list_attributes_enabled)
-            number = self._numbers.setdefault(tuple(sorted(attributes.items())), len(self._numbers))
-            self._attributes_by_id[key] = attributes, number
-        return self._attributes_by_id[key]
+        """Return a device's attributes by full name, and a number that is equal for equal ones."""
+        entry = self._attributes_by_id.get(key := (id(spec.attributes), driver))
+        if entry is None:
+            short: list[tuple[str, Attribute]] = []
+            full: list[tuple[str, Attribute]] = []  # they win over the same names without a domain
+            for name, attribute in spec.attributes.items():
+                item = self._attribute_by_id.get((id(attribute), name, driver))
+                if item is None:
+                    item = qualified(name, driver), _typed(attribute, lists=self._list_attributes_enabled)
+                    self._attribute_by_id[id(attribute), name, driver] = item
+                (full if "/" in name else short).append(item)
+            attributes = dict(items := short + full)
+            content = tuple(sorted(items if len(items) == len(attributes) else attributes.items()))
+            entry = attributes, self._numbers.setdefault(content, len(self._numbers))
+            self._attributes_by_id[key] = entry
+        return entry
 
     def _capacity_numbers(self, spec: api.Device, driver: str) -> tuple[int, int]:
         """Return a device's `capacity_class`, and a number that is equal for equal amounts."""
@@ -243,15 +271,11 @@ class Inventory:
                 pools = self._pools.of(slices, name)
                 # Pools whose devices bind under conditions come last.
                 ordered = sorted(pools, key=lambda p: any(d.spec.binding_conditions for d in p.devices))
-                view = self._views[key] = View(tuple(ordered), n, self._pools.skips_invalid_pools)
+                view = self._views[key] = View(
+                    tuple(ordered), n, self._pools.skips_invalid_pools, shapes=self._shapes
+                )
             self._view_of_node[n] = view
         return view
-
-
-def _attributes(spec: api.Device, driver: str, *, lists: bool) -> dict[str, Attribute]:
-    """Return attributes by full name; one that is spelled with its domain wins over one without."""
-    qualified_last = sorted(spec.attributes.items(), key=lambda item: "/" in item[0])
-    return {qualified(name, driver): _typed(attribute, lists=lists) for name, attribute in qualified_last}
 
 
 def _typed(attribute: api.DeviceAttribute, *, lists: bool) -> Attribute:

@@ -20,13 +20,12 @@ matchAttributeConstraint).
 """
 
 from collections.abc import Hashable, Sequence
-from fractions import Fraction
 from typing import NamedTuple, Protocol
 
 from .allocation import Pick
-from .capacity import Amounts, capacities
+from .capacity import Amounts, is_within
 from .claims import Alternative, ClaimSpec, Constraint
-from .counters import Counters
+from .counters import Counters, CounterScope
 from .devices import Attribute, Device, elements
 from .taints import tolerated
 
@@ -141,9 +140,7 @@ class PartialAllocation:
         # By device identity: the claims that hold an exclusive device, and the consumption of a shared one.
         self._holders: dict[int, list[int]] = {}
         self._consumed: dict[int, list[Amounts]] = {}
-        # By counter: the amount this search consumes, and the amount other claims leave free.
-        self._counter_usage: dict[int, Fraction] = {}
-        self._free: dict[int, Fraction] = {}
+        self._free: dict[CounterScope, int] = {}  # the packed counters that are left
         alternatives = [
             alternative for spec in specs for request in spec.requests for alternative in request.alternatives
         ]
@@ -180,13 +177,10 @@ class PartialAllocation:
         amounts = alternative.consumption(device)
         if amounts is None or not device.shared:
             return amounts is not None
-        used = (self._usage.consumed(device.identity), *self._consumed.get(device.identity, ()))
-        if not any(used):
-            return True
-        return all(
-            sum((other.get(name, Fraction(0)) for other in used), amounts[name]) <= capacity.value
-            for name, capacity in capacities(device.spec, device.id.driver).items()
-        )
+        used = self._usage.consumed(device.identity)
+        for chosen in self._consumed.get(device.identity, ()):
+            used = {name: amount + used.get(name, 0) for name, amount in chosen.items()}
+        return is_within(used, alternative.usage_limits(device))
 
     def choose(self, c: int, alternative: Alternative, device: Device, *, must: bool) -> bool:
         """Choose a device for claim c if every rule allows it; return whether it was chosen.
@@ -202,7 +196,9 @@ class PartialAllocation:
             or not self.has_capacity(alternative, device)
         ):
             return False
-        consumes_counters = bool(device.counters) and not (device.shared and self._is_held(device.identity))
+        consumes_counters = bool(device.demand.guards) and not (
+            device.shared and self._is_held(device.identity)
+        )
         if consumes_counters and not self._counters_suffice(device):
             return False
         if device.taints and not tolerated(device.taints, alternative.tolerations):
@@ -246,7 +242,9 @@ class PartialAllocation:
                 tuple(device.attributes.get(name) for name in self._attributes),
                 None if device.nodes is None else device.nodes.tobytes(),
                 device.shared,
-                device.counters,
+                (device.slice.scope, device.demand.packed, device.demand.guards)
+                if device.demand.guards
+                else None,
                 device.needs_disabled_gate,
                 tuple((taint.key, taint.value, taint.effect) for taint in device.taints),
                 self._usage.in_use(device.identity),
@@ -263,23 +261,11 @@ class PartialAllocation:
         return bool(self._consumed.get(identity)) or self._usage.is_held(identity)
 
     def _counters_suffice(self, device: Device) -> bool:
-        return all(
-            amount <= self._remaining(number) - self._counter_usage.get(number, Fraction(0))
-            for number, amount in device.counters
-        )
-
-    def _remaining(self, number: int) -> Fraction:
-        """Return the amount of a counter that other claims leave free."""
-        left = self._free.get(number)
-        if left is None:
-            left = self._counters.values[number]
-            for identity, amount in self._counters.consumers[number].items():
-                if self._usage.is_held(identity):
-                    left -= amount
-            self._free[number] = left
-        return left
+        scope = device.slice.scope
+        if scope not in self._free:
+            self._free[scope] = self._counters.free(scope, self._usage.is_held)
+        return device.demand.fits(self._free[scope])
 
     def _add_counter_usage(self, device: Device, sign: int) -> None:
         """Consume a device's counters (`sign` 1), or give them back (-1)."""
-        for number, amount in device.counters:
-            self._counter_usage[number] = self._counter_usage.get(number, Fraction(0)) + sign * amount
+        self._free[device.slice.scope] -= sign * device.demand.packed

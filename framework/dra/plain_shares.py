@@ -1,27 +1,26 @@
-"""A fast path that allocates device shares without a search.
+"""A fast path that allocates devices without a search.
 
-It applies to one unconstrained claim with one request for shared, single-capacity devices. Such devices are
-independent, so `search` would return the first ones with enough capacity, or fail if there are too few. All
-other cases, including those that could time out, go to `search`.
+It applies to one unconstrained claim with one request, for one device or for devices without counters. The
+choices are then independent, so `search` would return the first available devices, or fail if there are too
+few. All other cases, including those that could time out or leak counters, go to `search`.
 
-Eligible devices are computed once for nodes with equivalent devices.
-
-A device is *plain* if the fast path can handle it (`_is_plain`). A `View` holds the devices that one node can
-access, and `Shares.want` is the request.
+Eligible devices are computed once for the views of one shape. A `View` holds the devices that one node can
+access, and `Shares.want` is the request. The share of an exclusive device is the whole device.
 """
 
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from .allocation import Pick
 from .candidates import candidates
+from .capacity import is_within
 from .claims import MAX_RESULTS, Alternative, ClaimSpec
 from .taints import tolerated
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
-    from fractions import Fraction
+    from collections.abc import Sequence
 
-    from .capacity import Amounts
+    from .capacity import Amounts, UsageLimits
+    from .counters import Counters
     from .devices import Device, View
     from .partial_allocation import Usage
 
@@ -36,18 +35,15 @@ class Share(NamedTuple):
     ----------
     position : int
         The device's index among all that the node can access.
-    capacity : str
-        The full name of its one capacity.
-    consumed : dict
-        The amount that the request consumes.
-    max_used : Fraction
-        The largest amount that other claims may have consumed for the request to still fit.
+    consumed : dict or None
+        The amounts that the request consumes; None for an exclusive device.
+    limits : tuple
+        The most that other claims may have consumed for the request to still fit.
     """
 
     position: int
-    capacity: str
-    consumed: "Amounts"
-    max_used: "Fraction"
+    consumed: "Amounts | None"
+    limits: "UsageLimits"
 
 
 class Shares(NamedTuple):
@@ -56,17 +52,26 @@ class Shares(NamedTuple):
     want: Alternative
     devices: "tuple[Share, ...]"
 
-    def first(self, view: "View", usage: "Usage") -> list[list[Pick]] | None:
-        """Return the first devices with enough free capacity, as `search.allocate` does; None if too few."""
-        devices = _Devices.of(view).devices
+    def first(self, view: "View", usage: "Usage", counters: "Counters") -> list[list[Pick]] | None:
+        """Return the first available devices, as `search.allocate` does; None if there are too few."""
+        devices = view.devices
         picks: list[Pick] = []
-        for position, capacity, consumed, max_used in self.devices:
+        scope, free = None, 0
+        for position, consumed, limits in self.devices:
             device = devices[position]
-            used = usage.consumed(device.identity).get(capacity)
-            if (used is None or used <= max_used) and not usage.in_use(device.identity):
-                picks.append(Pick(self.want, device, consumed))
-                if len(picks) == self.want.count:
-                    return [picks]
+            if usage.in_use(device.identity):
+                continue
+            if limits and not is_within(usage.consumed(device.identity), limits):
+                continue
+            if device.demand.guards and not (device.shared and usage.is_held(device.identity)):
+                if device.slice.scope is not scope:
+                    scope = device.slice.scope
+                    free = counters.free(scope, usage.is_held)
+                if not device.demand.fits(free):
+                    continue
+            picks.append(Pick(self.want, device, consumed))
+            if len(picks) == self.want.count:
+                return [picks]
         return None
 
 
@@ -83,51 +88,11 @@ def plain_shares(view: "View", specs: "Sequence[ClaimSpec]", *, repeated: bool) 
     if len(specs) != 1:
         return None
     [spec] = specs
-    shape = _Devices.of(view).shape
-    if shape is None:
-        return None
-    key = (shape, repeated)
+    key = (view.shape(spec.attributes), repeated)
     if key not in spec.cache:
         spec.cache[key] = _compute_shares(view, spec, repeated=repeated)
     shares: Shares | None = spec.cache[key]
     return shares
-
-
-class _Devices(NamedTuple):
-    """The devices of a view, in order.
-
-    `shape` is equal for views with equivalent devices, and None if the fast path does not apply to the view.
-    """
-
-    devices: "tuple[Device, ...]"
-    shape: "Hashable"
-
-    @classmethod
-    def of(cls, view: "View") -> "_Devices":
-        entry: _Devices | None = view.cache.get("devices in order")
-        if entry is None:
-            devices = tuple(device for pool in view.pools for device in pool.devices)
-            plain = not any(pool.invalid for pool in view.pools) and all(map(_is_plain, devices))
-            shape = tuple(map(_equivalence_key, devices))
-            entry = view.cache["devices in order"] = cls(devices, shape if plain else None)
-        return entry
-
-
-def _equivalence_key(device: "Device") -> "Hashable":
-    """Return everything about a plain device that decides whether it can serve a request."""
-    return (
-        device.content,  # with the next, decides whether `candidates` lists it
-        device.has_disabled_binding_conditions,
-        device.capacity_class,  # the rest is read by `_share`
-        device.needs_disabled_gate,
-        device.taints,
-    )
-
-
-def _is_plain(device: "Device") -> bool:
-    """Whether a device is shared, has one capacity and no counters, and has no node selection of its own."""
-    plain = device.shared and not device.counters and device.nodes is None
-    return plain and len(device.spec.capacity) == 1
 
 
 def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares | None:
@@ -146,28 +111,24 @@ def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares 
     ):
         return None
     matches = candidates(view, alternative.selection)
-    if alternative.count > 1 and (repeated or len(matches) > MAX_DEVICES):
-        return None
     if any(error is not None for _, error in matches):
         return None
-    matching = {device.number for device, _ in matches if device is not None}
-    devices = enumerate(_Devices.of(view).devices)
-    shares = (
-        _share(alternative, position, device) for position, device in devices if device.number in matching
-    )
+    matching = {device for device, _ in matches if device is not None}
+    several = alternative.count > 1
+    if several and (len(matches) > MAX_DEVICES or (repeated and any(device.shared for device in matching))):
+        return None
+    if any(device.demand.guards and (several or device.taints) for device in matching):
+        return None
+    shares = (_share(alternative, k, device) for k, device in enumerate(view.devices) if device in matching)
     return Shares(alternative, tuple(share for share in shares if share is not None))
 
 
 def _share(alternative: Alternative, position: int, device: "Device") -> Share | None:
-    """Return an alternative's consumption of a plain device; None if the device cannot serve it."""
-    consumed = alternative.consumption(device)
-    if (
-        consumed is None
-        or device.needs_disabled_gate
-        or not tolerated(device.taints, alternative.tolerations)
-    ):
+    """Return an alternative's consumption of a device; None if the device cannot serve it."""
+    if device.needs_disabled_gate or not tolerated(device.taints, alternative.tolerations):
         return None
-    [(name, amount)] = consumed.items()
-    [capacity] = device.spec.capacity.values()
-    max_used = capacity.value - amount
-    return Share(position, name, consumed, max_used) if max_used >= 0 else None
+    if (device.shared or alternative.capacity_requests) and alternative.consumption(device) is None:
+        return None
+    if not device.shared:
+        return Share(position, None, ())
+    return Share(position, alternative.consumption(device), alternative.usage_limits(device))

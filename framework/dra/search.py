@@ -107,7 +107,7 @@ def allocate(
     if fast_path is None:
         picks = allocate_by_search(view, specs, usage, counters, options)
     else:
-        picks = fast_path.first(view, usage)
+        picks = fast_path.first(view, usage, counters)
     if picks is None and view.skips_invalid_pools and any(pool.invalid for pool in view.pools):
         raise InvalidPoolsError
     return picks

@@ -1,17 +1,17 @@
 """The devices that match the selectors of a class and a request.
 
-Each distinct expression is compiled once and evaluated once per distinct device content. A `Selection` is a
-class's selectors followed by a request's; equivalent requests share one.
+Each distinct expression is compiled once and evaluated once per distinct value of what it reads. A
+`Selection` is a class's selectors followed by a request's; equivalent requests share one.
 
 Source: k8s.io/dynamic-resource-allocation/structured (selectorsMatch).
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.semver import parse_version
-from .cel.program import DeviceValues, EvaluationError, Program, compiled, device_values
+from .cel.program import DeviceValues, EvaluationError, Program, attributes_of, compiled, device_values
 from .cel.values import pack_quantity, pack_version
 from .devices import Device, qualified
 
@@ -38,9 +38,23 @@ class Selection:
     ----------
     number : int
         The index of the selection in its cluster.
+    attributes : tuple of str, or None
+        The attributes that its selectors read; None if they may read any.
+    positions : dict
+        The cache of `candidates`, by `View.shape`.
     """
 
-    __slots__ = ("_class_name", "_class_programs", "_matches", "_request_programs", "_values", "number")
+    __slots__ = (
+        "_by_values",
+        "_class_name",
+        "_class_programs",
+        "_matches",
+        "_request_programs",
+        "_values",
+        "attributes",
+        "number",
+        "positions",
+    )
 
     def __init__(
         self,
@@ -56,12 +70,21 @@ class Selection:
         self._class_programs = tuple(class_programs)
         self._request_programs = tuple(request_programs)
         self._matches: dict[int, Match] = {}
+        self.attributes = attributes_of((*class_programs, *request_programs))
+        self.positions: dict[int, list[tuple[int | None, AllocatorError | None]]] = {}
+        self._by_values: dict[Hashable, Match] = {}
 
     def match(self, device: Device) -> Match:
         """Return whether a device matches, or the error of a selector."""
         match = self._matches.get(device.content)
         if match is None:
-            match = self._matches[device.content] = self._evaluate(self._values.of(device))
+            key: Hashable = device.content
+            if self.attributes is not None:  # the capacity class includes the driver
+                key = device.capacity_class, device.shared, *map(device.attributes.get, self.attributes)
+            match = self._by_values.get(key)
+            if match is None:
+                match = self._by_values[key] = self._evaluate(self._values.of(device))
+            self._matches[device.content] = match
         return match
 
     def _evaluate(self, values: DeviceValues) -> Match:

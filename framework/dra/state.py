@@ -13,8 +13,10 @@ pkg/controller/resourceclaim.
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from contextlib import contextmanager
 from copy import copy
+from fractions import Fraction
+from functools import lru_cache
 from itertools import count
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -31,8 +33,20 @@ _NOTHING: Final[Amounts] = {}
 # The dictionaries of a `ClaimState`, in two groups. Their values are never changed in place, so shallow
 # copies suffice.
 _CLAIM_TABLES: Final = ("_added_by_pod", "allocations", "reserved", "_claims_of")
-_USAGE_TABLES: Final = ("_exclusive", "_shares", "_consumed")
+_USAGE_TABLES: Final = ("_exclusive", "_held", "_consumed")
 _stamps = count(1)  # shared by all states, so that diverging copies never reuse a version
+
+
+@lru_cache(maxsize=1 << 14)
+def _sum(total: tuple[int, int], amount: tuple[int, int], sign: int) -> Fraction:
+    """Add or subtract two ratios. Few sums are distinct, and a `Fraction` is slow to add or hash."""
+    return Fraction(*total) + sign * Fraction(*amount)
+
+
+class _CurrentUsage(NamedTuple):
+    in_use: Callable[..., bool]
+    is_held: Callable[..., bool]
+    consumed: Callable[..., Amounts]
 
 
 class ClaimState:
@@ -57,9 +71,9 @@ class ClaimState:
         "_claims_of",
         "_consumed",
         "_exclusive",
+        "_held",
         "_index",
         "_shared_tables",
-        "_shares",
         "allocations",
         "left_over",
         "pool_versions",
@@ -74,9 +88,9 @@ class ClaimState:
         self.pool_versions: Ints = np.zeros(index.inventory.n_pools + 1, dtype=np.int64)
         self.left_over = frozenset(key for key, claim in index.claims.items() if is_extended(claim))
         self._claims_of: dict[int, tuple[str, ...]] = {}  # pod -> the claims reserved for it
-        # By device identity: the number of exclusive allocations, the number of shares, and their capacity.
+        # By device identity: the number of exclusive allocations, that of all, and the shares' capacity.
         self._exclusive: dict[int, int] = {}
-        self._shares: dict[int, int] = {}
+        self._held: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
         # For each pod that has claims, the allocations and reservations made by its `place`.
         self._added_by_pod: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
@@ -208,11 +222,15 @@ class ClaimState:
 
     def is_held(self, identity: int) -> bool:
         """Whether any claim holds a device, alone or with others; `adminAccess` does not count."""
-        return identity in self._exclusive or identity in self._shares
+        return identity in self._held
 
     def consumed(self, identity: int) -> Amounts:
         """Return the consumed capacities of a shared device; read-only."""
         return self._consumed.get(identity, _NOTHING)
+
+    def current_usage(self) -> _CurrentUsage:
+        """Return a faster form of these three methods, which is valid until the next change."""
+        return _CurrentUsage(self._exclusive.__contains__, self._held.__contains__, self.consumed)
 
     # -- details --
 
@@ -245,16 +263,15 @@ class ClaimState:
         if pool < inventory.n_pools:
             self.pool_versions[pool] = next(_stamps)
         shared = bool(result.share) and self._index.sharing_enabled
-        counts = self._shares if shared else self._exclusive
-        counts[identity] = counts.get(identity, 0) + sign
-        if not counts[identity]:
-            del counts[identity]
+        for counts in (self._held,) if shared else (self._held, self._exclusive):
+            counts[identity] = counts.get(identity, 0) + sign
+            if not counts[identity]:
+                del counts[identity]
         if shared:
             before = self._consumed.get(identity, _NOTHING)
             after = self._consumed[identity] = dict(before)
             for name, amount in result.consumed:
-                change = amount if sign > 0 else -amount
-                after[name] = before[name] + change if name in before else change
+                after[name] = _sum(before.get(name, 0).as_integer_ratio(), amount.as_integer_ratio(), sign)
 
     def _reserve(self, key: str, consumer: Consumer) -> None:
         self.reserved[key] = self.reserved.get(key, frozenset()) | {consumer}

@@ -27,6 +27,7 @@ from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, Workloa
 from ...models.notes import Note
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
+from .device_objects import DeviceReader
 from .documents import read_documents
 from .evidence import Evidence
 from .files import MemberName
@@ -118,6 +119,10 @@ class Objects:
         self.timestamps = NewestTimestamp()
         self._parse_cache = ParseCache()
         self._replicas = ReplicaReader(self._parse_cache, self.timestamps)
+        self._device_readers = {
+            stored: DeviceReader(self._parse_cache, self.timestamps, stored=stored)
+            for stored in (False, True)
+        }
         self._items: dict[type, dict[tuple[str, str], tuple[str, str, Any]]] = defaultdict(dict)
         self._versions: dict[tuple[str, str], int] = {}  # (kind, key) -> highest resourceVersion
         self._changed: set[tuple[str, str]] = set()  # the objects that occur in several versions
@@ -280,6 +285,9 @@ class Objects:
         stored = is_stored(raw)
         if model is Pod and (replica := self._replicas.read(raw, stored=stored)) is not None:
             self._store(file, place, replica, raw)
+            return
+        if (slice_or_claim := self._device_readers[stored].read(model, raw)) is not None:
+            self._store(file, place, slice_or_claim, raw)
             return
         is_known = shape_of(model).knows_all(raw)
         if not is_known and issubclass(model, KubeObject) and model is not WorkloadKind:

@@ -5,29 +5,23 @@ node. The first valid part becomes the *template* of the others, which need only
 doubtful is left to the full validation, which reports the errors.
 """
 
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Hashable, Sequence
 from datetime import datetime
-from hashlib import blake2b
+from functools import partial
 from sys import intern
-from typing import Any, Final, Generic, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
-import orjson
-
-from ...models.kubernetes.base import KubeModel, ParseCache, compact, copy_with, parse_timestamp
+from ...models.kubernetes.base import ParseCache, compact, copy_with
 from ...models.kubernetes.meta import ObjectMeta
-from ...models.kubernetes.pod import Pod, PodSpec, PodStatus, mounts_with_options
+from ...models.kubernetes.pod import Pod, PodResourceClaim, PodSpec, PodStatus, mounts_with_options
 from ...models.kubernetes.volumes import Volume
-from ...models.validation.creation.metadata import new_metadata_errors
 from ...models.validation.creation.names import object_name_error
 from ...models.validation.pod import volume_errors
+from .part_templates import TemplateReader, Templates, ascii_text
 from .timestamps import NewestTimestamp
-from .unknown_fields import shape_of
-
-M = TypeVar("M", bound=KubeModel)
 
 _RAW_FIELDS: Final = frozenset(("apiVersion", "kind", "metadata", "spec", "status"))
 _NO_STATUS: Final = Pod.model_fields["status"].get_default(call_default_factory=True)
-_MAX_KEY_BYTES: Final = 512  # longer texts are hashed
 
 
 class Replica(NamedTuple):
@@ -46,6 +40,7 @@ class Replica(NamedTuple):
     start_time: datetime | None
     node_name: str | None
     volumes: tuple[Volume, ...] | None
+    claims: tuple[PodResourceClaim, ...] | None
 
 
 def build_pods(replicas: Sequence[Replica], templates: Sequence[Pod]) -> list[Pod]:
@@ -68,64 +63,29 @@ def build_pods(replicas: Sequence[Replica], templates: Sequence[Pod]) -> list[Po
 
 def _spec_of(replica: Replica, template: Pod) -> PodSpec:
     spec = template.spec
+    if replica.claims:
+        spec = copy_with(spec, resource_claims=replica.claims)
     if replica.volumes and replica.volumes != spec.volumes:
         return copy_with(spec, node_name=replica.node_name or spec.node_name, volumes=replica.volumes)
     return copy_with(spec, node_name=replica.node_name) if replica.node_name else spec
 
 
-class _Templates(Generic[M]):
-    """The templates of one part of a pod. Its methods raise ValueError or TypeError for a doubtful part.
-
-    Parameters
-    ----------
-    field : str
-        The name of the part in its parent.
-    parsers : mapping
-        The parser of each individual field, by its name in manifests.
-    """
-
-    def __init__(self, model: type[M], field: str, parsers: Mapping[str, Callable[[Any], Any]]) -> None:
-        self.model, self.field = model, field
-        self._individual = list(parsers.items())
-        self.by_key: dict[Hashable, M] = {}
-
-    def key_of(self, raw: Any, own: dict[str, Any], labels: Any = None) -> Hashable:
-        """Return the key of a raw part's template, and add its parsed individual fields to `own`.
-
-        `labels` are those of the pod, if the part's defaults may depend on them.
-        """
-        common = dict.copy(raw)
-        for name, parse in self._individual:
-            if value := common.get(name):
-                common[name] = True
-                own[name] = parse(value)
-        text = orjson.dumps(common, option=orjson.OPT_PASSTHROUGH_DATETIME).decode()
-        if "null" in text and orjson.loads(text) != common:
-            raise ValueError  # orjson also writes NaN and infinity as null
-        if labels and "atchLabelKeys" in text:  # (mis)matchLabelKeys merge labels into selectors
-            text += repr(labels)
-        return text if len(text) <= _MAX_KEY_BYTES else blake2b(text.encode(), digest_size=16).digest()
-
-
-class ReplicaReader:
+class ReplicaReader(TemplateReader):
     """Reads the pods whose spec resembles that of an earlier pod, and reports their timestamps."""
 
     def __init__(self, parse_cache: ParseCache, timestamps: NewestTimestamp) -> None:
-        self._parse_cache = parse_cache
-        self._timestamps = timestamps
-        self._times: dict[str, datetime] = {}
-        unread = dict.fromkeys(("resourceVersion", "managedFields"), self._unread)
-        self._metadata = _Templates(
-            ObjectMeta, "metadata", {"name": _text, "uid": _text, "creationTimestamp": self._time, **unread}
-        )
-        self._statuses = _Templates(PodStatus, "status", {"startTime": self._time})
-        self._volumes = _Templates(Volume, "volumes", {"name": _text})
-        self._new_specs = _Templates(PodSpec, "spec", {"nodeName": _node_name})
-        self._stored_specs = _Templates(
-            PodSpec, "spec", {"nodeName": intern, "hostname": _text, "volumes": self._read_volumes}
+        super().__init__(parse_cache, timestamps)
+        self._claims = Templates(PodResourceClaim, "resourceClaims", {"resourceClaimName": _object_name})
+        claims = {"resourceClaims": partial(self._parts, self._claims)}
+        self._statuses = Templates(PodStatus, "status", {"startTime": self._time})
+        self._volumes = Templates(Volume, "volumes", {"name": ascii_text})
+        self._new_specs = Templates(PodSpec, "spec", {"nodeName": _object_name, **claims})
+        self._stored_specs = Templates(
+            PodSpec,
+            "spec",
+            {"nodeName": intern, "hostname": ascii_text, "volumes": self._read_volumes, **claims},
         )
         self._first_pods: dict[Hashable, Pod] = {}
-        self._valid_as_new: set[int] = set()  # the ids of metadata templates
         self._missing: Hashable = None
 
     def accept(self, pod: Pod) -> None:
@@ -149,6 +109,8 @@ class ReplicaReader:
         status = self._template(self._statuses, raw["status"], own) if has_status else _NO_STATUS
         specs = self._stored_specs if stored else self._new_specs
         spec_key = specs.key_of(_without_mounts(raw.get("spec")), own, metadata.labels)
+        if claims := own.get("resourceClaims"):  # only the names of the ResourceClaims may differ
+            spec_key = spec_key, *map(_claim_key, claims)
         # A UID or a phase shows that the API server has already merged the label keys into the selectors.
         # `default_pod` looks at the UID, and the checks for new pods look at both.
         key = spec_key, stored, "uid" in own, status.phase is None, has_status, raw["apiVersion"]
@@ -170,26 +132,8 @@ class ReplicaReader:
             own.get("startTime"),
             own.get("nodeName"),
             own.get("volumes"),
+            claims if claims and any(claim.resource_claim_name for claim in claims) else None,
         )
-
-    def _is_valid_as_new(self, template: ObjectMeta, name: str) -> bool:
-        if id(template) not in self._valid_as_new and not any(new_metadata_errors(template, "Pod")):
-            self._valid_as_new.add(id(template))
-        return id(template) in self._valid_as_new and not object_name_error(name)
-
-    def _template(self, templates: _Templates[M], raw: Any, own: dict[str, Any]) -> M:
-        """Return a part's template, which is the validated part if it is the first; `own` as in `key_of`."""
-        key = templates.key_of(raw, own)
-        part = templates.by_key.get(key)
-        if part is None:
-            if not shape_of(templates.model).knows_all(raw):
-                raise ValueError
-            part = templates.model.model_validate(raw, context=self._parse_cache)
-            if templates.model is ObjectMeta and not raw.get("namespace"):
-                part = part.model_copy(update={"namespace": "default"})
-            self._timestamps.scan({templates.field: raw})
-            templates.by_key[key] = compact(part)
-        return part
 
     def _read_volumes(self, raw: Any) -> tuple[Volume, ...]:
         volumes = []
@@ -201,25 +145,14 @@ class ReplicaReader:
             raise ValueError
         return tuple(volumes)
 
-    def _time(self, text: Any) -> datetime:
-        moment = self._times.get(text)
-        if moment is None:
-            moment = self._times[text] = parse_timestamp(_text(text))
-            self._timestamps.newest = max(self._timestamps.newest, moment)
-        return moment
 
-    def _unread(self, value: Any) -> None:
-        self._timestamps.scan([value])
+def _claim_key(claim: PodResourceClaim) -> Hashable:
+    source = claim.resource_claim_name
+    return claim.name, claim.resource_claim_template_name, source is None, source == ""
 
 
-def _text(value: Any) -> str:
-    if type(value) is not str or not value.isascii():
-        raise TypeError
-    return value
-
-
-def _node_name(value: Any) -> str:
-    if object_name_error(_text(value)):
+def _object_name(value: Any) -> str:
+    if object_name_error(ascii_text(value)):
         raise ValueError
     return intern(value)
 

@@ -128,7 +128,7 @@ class Device(KubeModel):
     name: str
     attributes: Annotated[dict[str, DeviceAttribute], interned()] = Field(default_factory=dict)
     capacity: Annotated[dict[str, DeviceCapacity], interned()] = Field(default_factory=dict)
-    consumes_counters: tuple[DeviceCounterConsumption, ...] = ()
+    consumes_counters: Annotated[tuple[DeviceCounterConsumption, ...], interned()] = ()
     node_name: str | None = None
     node_selector: NodeSelector | None = None
     all_nodes: Bool | None = None
@@ -156,7 +156,7 @@ class ResourceSliceSpec(KubeModel):
     all_nodes: Bool | None = None
     per_device_node_selection: Bool | None = None
     devices: tuple[Device, ...] = ()
-    shared_counters: tuple[CounterSet, ...] = ()
+    shared_counters: Annotated[tuple[CounterSet, ...], interned()] = ()
 
 
 class ResourceSlice(KubeObject):

@@ -20,6 +20,7 @@ from ..kubernetes.resource_api import (
     DeviceToleration,
     ExactDeviceRequest,
     ResourceClaim,
+    ResourceClaimStatus,
     ResourceClaimTemplate,
     ResourceSlice,
 )
@@ -131,7 +132,11 @@ def device_claim_errors(claim: DeviceClaim, path: str) -> FieldErrors:
 def claim_errors(claim: ResourceClaim) -> FieldErrors:
     """Validate a claim and its allocation."""
     yield from device_claim_errors(claim.spec.devices, "spec.devices")
-    status = claim.status
+    yield from claim_status_errors(claim.status)
+
+
+def claim_status_errors(status: ResourceClaimStatus) -> FieldErrors:
+    """Validate a claim's allocation and reservations."""
     yield from at_most_items(len(status.reserved_for), _MAX_CONSUMERS, "status.reservedFor")
     if status.allocation is not None:
         results = status.allocation.devices.results
@@ -178,7 +183,8 @@ def _policy_errors(policy: CapacityRequestPolicy, path: str) -> FieldErrors:
         yield FieldError(f"{path}.validRange.step", "must be greater than 0")
 
 
-def _device_errors(device: Device, path: str) -> FieldErrors:
+def device_errors(device: Device, path: str) -> FieldErrors:
+    """Validate a device of a slice."""
     yield from required_text(device.name, f"{path}.name")
     yield from at_most_items(
         len(device.attributes) + len(device.capacity), _MAX_ATTRIBUTES_AND_CAPACITIES, f"{path}.attributes"
@@ -219,8 +225,8 @@ def _device_errors(device: Device, path: str) -> FieldErrors:
     yield from node_selector_errors(device.node_selector, f"{path}.nodeSelector")
 
 
-def slice_errors(item: ResourceSlice) -> FieldErrors:
-    """Validate a slice."""
+def slice_errors(item: ResourceSlice, *, has_valid_parts: bool = False) -> FieldErrors:
+    """Validate a slice. `has_valid_parts` says that each of its devices has passed on its own."""
     spec = item.spec
     yield from required_text(spec.driver, "spec.driver")
     yield from required_text(spec.pool.name, "spec.pool.name")
@@ -241,8 +247,8 @@ def slice_errors(item: ResourceSlice) -> FieldErrors:
         )
     yield from node_selector_errors(spec.node_selector, "spec.nodeSelector")
     yield from at_most_items(len(spec.devices), _MAX_DEVICES_PER_SLICE, "spec.devices")
-    for index, device in enumerate(spec.devices):
-        yield from _device_errors(device, f"spec.devices[{index}]")
+    for index, device in enumerate(() if has_valid_parts else spec.devices):
+        yield from device_errors(device, f"spec.devices[{index}]")
     yield from unique((device.name for device in spec.devices), "spec.devices", "name")
     for index, counters in enumerate(spec.shared_counters):
         where = f"spec.sharedCounters[{index}]"

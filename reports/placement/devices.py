@@ -119,7 +119,9 @@ def _is_exhausted(inventory: Inventory, device: Device, allocated: set[int]) -> 
     """Whether allocated devices have used too much of a shared counter that this device needs."""
     counters = inventory.counters
     for counter, amount in device.counters:
-        consumption = counters.consumers[counter]  # by the identity of each device that draws on the counter
+        consumption = counters.consumers_of(
+            counter
+        )  # by the identity of each device that draws on the counter
         used = sum((consumption[identity] for identity in consumption if identity in allocated), Fraction(0))
         if used + amount > counters.values[counter]:
             return True

@@ -5,11 +5,12 @@ adapts each expression before it is compiled.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, Final, Protocol
 
 from .functions import functions
+from .reads import attributes_read
 from .rewriting import rewrite
 
 DeviceValues = Mapping[str, Any]
@@ -161,10 +162,11 @@ class Program:
         If the expression is not valid CEL, or cannot be a bool.
     """
 
-    __slots__ = ("_run", "expression")
+    __slots__ = ("_run", "attributes", "expression")
 
     def __init__(self, expression: str) -> None:
         self.expression = expression
+        self.attributes = attributes_read(expression)
         environment = _environment()
         try:
             self._run: _Expression = environment.compile(rewrite(expression))
@@ -192,6 +194,16 @@ class Program:
         if kind == "ERROR":
             raise EvaluationError(_runtime_message(str(result.value())))
         raise EvaluationError(f"CEL result of type {kind.lower()} could not be converted to bool")
+
+
+def attributes_of(programs: Iterable[Program]) -> tuple[str, ...] | None:
+    """Return the full names of the attributes that some programs read; None if they may read any."""
+    names: set[str] = set()
+    for program in programs:
+        if program.attributes is None:
+            return None
+        names.update(program.attributes)
+    return tuple(sorted(names))
 
 
 @lru_cache(maxsize=4096)

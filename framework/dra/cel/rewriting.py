@@ -35,8 +35,12 @@ _OPENING: Final = {"(": ")", "[": "]", "{": "}"}
 
 def rewrite(expression: str) -> str:
     """Return the expression with every look-up of a domain made safe."""
-    tokens = [match.group() for match in _TOKEN.finditer(expression) if match.lastgroup != "space"]
-    return " ".join(_rewrite(tokens))
+    return " ".join(_rewrite(tokens_of(expression)))
+
+
+def tokens_of(expression: str) -> list[str]:
+    """Split an expression into its tokens, without spaces and comments."""
+    return [match.group() for match in _TOKEN.finditer(expression) if match.lastgroup != "space"]
 
 
 def _rewrite(tokens: Sequence[str]) -> list[str]:

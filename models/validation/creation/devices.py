@@ -14,6 +14,7 @@ from ...kubernetes.resource_api import (
     CapacityRequestPolicy,
     CapacityRequestPolicyRange,
     Counter,
+    CounterSet,
     Device,
     DeviceTaint,
     DeviceTaintRule,
@@ -45,8 +46,8 @@ _MAX_DEVICES = 64
 _MAX_SETS, _MAX_SETS_WITH_DEVICES = 8, 32
 
 
-def new_slice_errors(item: ResourceSlice) -> FieldErrors:
-    """Validate a new slice."""
+def new_slice_errors(item: ResourceSlice, *, has_valid_parts: bool = False) -> FieldErrors:
+    """Validate a new slice. `has_valid_parts` says that each device and counter set has passed on its own."""
     spec = item.spec
     yield from format_errors(spec.driver, driver_name_error, "spec.driver")
     yield from format_errors(spec.pool.name, pool_name_error, "spec.pool.name")
@@ -55,15 +56,24 @@ def new_slice_errors(item: ResourceSlice) -> FieldErrors:
         yield FieldError("spec.nodeSelector.nodeSelectorTerms", "must have exactly one term")
     if any(device.taints or device.consumes_counters for device in spec.devices):
         yield from at_most_items(len(spec.devices), _MAX_DEVICES, "spec.devices")
-    for index, device in enumerate(spec.devices):
-        where = f"spec.devices[{index}]"
-        yield from _device_errors(device, where)
-        yield from _device_node_selection_errors(device, bool(spec.per_device_node_selection), where)
+    for index, device in enumerate(() if has_valid_parts else spec.devices):
+        yield from new_device_errors(device, bool(spec.per_device_node_selection), f"spec.devices[{index}]")
     maximum = _MAX_SETS_WITH_DEVICES if spec.devices else _MAX_SETS
     yield from at_most_items(len(spec.shared_counters), maximum, "spec.sharedCounters")
-    for index, counters in enumerate(spec.shared_counters):
-        yield from format_errors(counters.name, label_name_error, f"spec.sharedCounters[{index}].name")
-        yield from _counter_errors(counters.counters, f"spec.sharedCounters[{index}].counters")
+    for index, counters in enumerate(() if has_valid_parts else spec.shared_counters):
+        yield from new_counter_set_errors(counters, f"spec.sharedCounters[{index}]")
+
+
+def new_device_errors(device: Device, per_device: bool, path: str) -> FieldErrors:
+    """Validate a device of a new slice, whose `perDeviceNodeSelection` is `per_device`."""
+    yield from _device_errors(device, path)
+    yield from _device_node_selection_errors(device, per_device, path)
+
+
+def new_counter_set_errors(counters: CounterSet, path: str) -> FieldErrors:
+    """Validate a counter set of a new slice."""
+    yield from format_errors(counters.name, label_name_error, f"{path}.name")
+    yield from _counter_errors(counters.counters, f"{path}.counters")
 
 
 def _node_selection_errors(item: Device | ResourceSliceSpec, path: str) -> FieldErrors:

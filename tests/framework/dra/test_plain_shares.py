@@ -38,7 +38,7 @@ class FakeUsage:
     def in_use(self, identity):
         return identity in self.exclusive
 
-    def held(self, identity):
+    def is_held(self, identity):
         return identity in self.exclusive or identity in self.amounts
 
     def consumed(self, identity):
@@ -48,11 +48,12 @@ class FakeUsage:
 
 @st.composite
 def devices_and_claim(draw):
-    """Up to five shared devices of some models, and a claim for some of them."""
+    """Up to five devices of some models, and a claim for some of them."""
     devices = [
         gpu(
             f"g{k}",
-            shared=True,
+            shared=draw(st.booleans()),
+            takes=draw(st.sampled_from([{}, {}, {"card": {"cores": "1"}}, {"card": {"cores": "1500m"}}])),
             capacity={
                 "mem": (draw(st.sampled_from("234")), draw(st.sampled_from([None, None, STEP_POLICY])))
             },
@@ -73,7 +74,13 @@ def devices_and_claim(draw):
 
 def inventory_and_specs(devices, resource_claim):
     cluster_index = build_cluster(
-        cluster(node("a"), device_class(), slice_on("a", *devices), resource_claim, pod_with_claims("p", "c"))
+        cluster(
+            node("a"),
+            device_class(),
+            slice_on("a", *devices, counters={"card": {"cores": "2500m"}}),
+            resource_claim,
+            pod_with_claims("p", "c"),
+        )
     )
     index = device_index(cluster_index)
     spec = index.spec("default/c")
@@ -92,21 +99,18 @@ def test_fast_path_matches_search_for_any_usage(round_, data):
         data.draw(st.frozensets(st.sampled_from(identities), max_size=1)),
     )
     for repeated in (False, True):
-        options = AllocatorOptions(repeated_shares=repeated)
+        options = AllocatorOptions(repeated_shares=repeated, leaks_counters=data.draw(st.booleans()))
         expected = allocate_by_search(view, specs, usage, inventory.counters, options)
         assert allocate(view, specs, usage, inventory.counters, options) == expected
         fast_path = plain_shares(view, specs, repeated=repeated)
-        assert (fast_path is None) == (repeated and specs[0].requests[0].alternatives[0].count > 1)
+        several = specs[0].requests[0].alternatives[0].count > 1
+        assert fast_path is not None or several or any(device.taints for device in view.devices)
 
 
 MEM = {"mem": ("4", None)}
 SHARED = gpu("g0", shared=True, capacity=MEM)
 SHARE_REQUEST = request("r", capacity={"mem": "1"})
 COMPLEX_CLAIMS = [
-    pytest.param([gpu("g0")], claim("c", SHARE_REQUEST), id="exclusive device"),
-    pytest.param(
-        [gpu("g0", shared=True, capacity=MEM | {"n": "1"})], claim("c", SHARE_REQUEST), id="two capacities"
-    ),
     pytest.param([SHARED], claim("c", SHARE_REQUEST, request("s")), id="two requests"),
     pytest.param([SHARED], claim("c", SHARE_REQUEST, match="model"), id="a constraint"),
     pytest.param([SHARED], claim("c", first_of("r", alternative("x"), alternative("y"))), id="alternatives"),
