@@ -17,7 +17,6 @@ from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
 from ..models.memory import collection_paused
-from ..models.pod_reads import refining_classes
 from ..models.results.rebalance import GOALS
 from ..solver.failures import collecting_errors
 from ..solver.timetable import Timetable
@@ -56,7 +55,6 @@ if TYPE_CHECKING:
 MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def suggest(
@@ -117,7 +115,6 @@ def suggest(
     return Advice(with_notes_and_conditions(answer, notes, conditions))
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def what_if(
@@ -148,7 +145,7 @@ def what_if(
     def begin(name: str) -> None:
         observer(progress).announce(f"the round after {name}" if name else "the round before changes")
 
-    options, cluster = search_options(search, n_rounds=len(changes) + 1), cluster_from(instance)
+    options, cluster = search_options(search), cluster_from(instance)
     scenarios = [apply_changes(cluster.snapshot, read(item)) for item in changes]
     answer = solve_all(
         cluster.snapshot, scenarios, options, progress, begin=begin, **progress_arguments(progress)
@@ -162,7 +159,6 @@ def what_if(
     )
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def drain(
@@ -235,7 +231,6 @@ def drain(
     return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def rebalance(
@@ -300,7 +295,6 @@ def rebalance(
     return _applicable_advice(answer, cluster, timetable, cluster.notes)
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def provision(
@@ -359,7 +353,6 @@ def provision(
     )
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def consolidate(

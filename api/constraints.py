@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from ..encoders.context import Context
     from ..framework.index.cluster import Cluster
     from ..framework.index.podinfo import PodInfo
+    from ..models.scoped import ScopedDict
 
 __all__ = [
     "HintPlugin",
@@ -72,7 +73,11 @@ _REQUIRED_HOOKS: Final = ("pre_filter", "filter_all", "filter_nodes", "fork", "c
 
 @contextmanager
 def constraint(
-    plugin: type[FilterPlugin], family: Family | None = None, *, hints: type[HintPlugin] | None = None
+    plugin: type[FilterPlugin],
+    family: Family | None = None,
+    *,
+    hints: type[HintPlugin] | None = None,
+    traits: Callable[[PodInfo], Hashable] | None = None,
 ) -> Iterator[None]:
     """Enforce a custom constraint for the duration of a `with` block.
 
@@ -84,6 +89,10 @@ def constraint(
         The encoder, which adds the constraint to the model. A `StaticFilter` needs none.
     hints : type of HintPlugin, optional
         The events after which a simulation retries a rejected pod; by default, all.
+    traits : callable, optional
+        Returns all that the rule distinguishes of replicas, such as `lambda pod: ()` for nothing. Replicas
+        with equal traits share a class, which is faster, and proofs rest on that. By default, a
+        `StaticFilter` groups pods by their verdicts, and any other filter gives each pod its own class.
 
     Raises
     ------
@@ -101,12 +110,18 @@ def constraint(
         raise ExtensionError(f"constraint {name}: a filter cannot return PENDING; use ks.reserve_plugin")
     entry = PluginEntry(name, frozenset({PRE_FILTER, FILTER}), hints=False)
     install = partial(_install_plugin, f"constraint {name}", entry, plugin, family, hints)
-    with registered(Extension("constraint", name, install)):
+    with registered(Extension("constraint", name, install, traits)):
         yield
 
 
 @contextmanager
-def score_plugin(plugin: type[ScorePlugin], weight: int = 1, *, alone: bool = False) -> Iterator[None]:
+def score_plugin(
+    plugin: type[ScorePlugin],
+    weight: int = 1,
+    *,
+    alone: bool = False,
+    traits: Callable[[PodInfo], Hashable] | None = None,
+) -> Iterator[None]:
     """Add a score plugin to the greedy scheduler's default plugins for the duration of a `with` block.
 
     Scores rank feasible nodes, so they change greedy's plan but not the optimal tier values.
@@ -115,6 +130,8 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1, *, alone: bool = Fa
     ----------
     alone : bool
         Whether to disable the built-in score plugins in every profile, so that they break none of its ties.
+    traits : callable, optional
+        As in `constraint`. Only a score that greedy caches by class, such as one with a `scope`, needs it.
 
     Raises
     ------
@@ -125,13 +142,17 @@ def score_plugin(plugin: type[ScorePlugin], weight: int = 1, *, alone: bool = Fa
     require_integer("weight", weight, 1)
     entry = PluginEntry(name, frozenset({PRE_SCORE, SCORE}), hints=False, weight=weight, alone=bool(alone))
     install = partial(_install_plugin, f"score plugin {name}", entry, plugin)
-    with registered(Extension("score plugin", name, install)):
+    with registered(Extension("score plugin", name, install, traits)):
         yield
 
 
 @contextmanager
 def placement_plugin(
-    plugin: type[PlacementPlugin], weight: int | None = None, *, hints: type[HintPlugin] | None = None
+    plugin: type[PlacementPlugin],
+    weight: int | None = None,
+    *,
+    hints: type[HintPlugin] | None = None,
+    traits: Callable[[PodInfo], Hashable] | None = None,
 ) -> Iterator[None]:
     """Add a plugin to greedy's cycle for pod groups (KEP-5732) for the duration of a `with` block.
 
@@ -141,24 +162,31 @@ def placement_plugin(
         A subclass of one or more of `PlacementGenerator`, `PlacementState` and `PlacementScorer`.
     weight : int, optional
         The weight of its scores; by default the class's. A profile's `placementScore` overrides it.
-    hints : type of HintPlugin, optional
+    hints, traits : optional
         As in `constraint`.
     """
     name = _plugin_name(plugin, PlacementGenerator, PlacementState, PlacementScorer)
     if weight is not None:
         require_integer("weight", weight, 1)
-    with registered(Extension("placement plugin", name, partial(_install_placement, plugin, weight, hints))):
+    with registered(
+        Extension("placement plugin", name, partial(_install_placement, plugin, weight, hints), traits)
+    ):
         yield
 
 
 @contextmanager
-def reserve_plugin(plugin: type[ReservePlugin], *, hints: type[HintPlugin] | None = None) -> Iterator[None]:
+def reserve_plugin(
+    plugin: type[ReservePlugin],
+    *,
+    hints: type[HintPlugin] | None = None,
+    traits: Callable[[PodInfo], Hashable] | None = None,
+) -> Iterator[None]:
     """Add a Reserve plugin to every simulated scheduler for the duration of a `with` block.
 
-    A single round takes no time, so it calls no such plugin. `hints` is as in `constraint`.
+    A single round takes no time, so it calls no such plugin. The keywords are as in `constraint`.
     """
     name = _plugin_name(plugin, ReservePlugin)
-    with registered(Extension("reserve plugin", name, partial(_install_reserve, plugin, hints))):
+    with registered(Extension("reserve plugin", name, partial(_install_reserve, plugin, hints), traits)):
         yield
 
 
@@ -184,8 +212,8 @@ def tier(
         The tier that this one precedes, or `scheduled`, `violations` or `evicted` for the first tier of that
         kind. By default it comes last.
     traits : callable, optional
-        Returns what `value` distinguishes of replicas, such as whether a name ends in 0. Replicas with equal
-        traits stay together, which is faster. By default, they part by each field that `value` reads.
+        As in `constraint`. By default, a linear tier groups pods by their costs, and any other tier with an
+        encoder gives each pod its own class.
     """
     if not isinstance(name, str) or not re.fullmatch(r"[A-Za-z][\w.-]*", name):
         raise ExtensionError(f"tier {name!r}: its name must be one word, such as onSpot")
@@ -203,7 +231,7 @@ def tier(
             f"or a full name such as {tiers.scheduled(0)}"
         )
     custom = tiers.CustomTier(name, sense, value, encode, before, traits)
-    with registered(Extension("tier", name, partial(_install_tier, custom))):
+    with registered(Extension("tier", name, partial(_install_tier, custom), traits)):
         yield
 
 
@@ -232,23 +260,11 @@ def _with_attribution(label: str, plugin: type[T], **attributes: object) -> type
 
 
 @contextmanager
-def _listed(table: dict[str, T], name: str, entry: T) -> Iterator[None]:
+def _listed(table: ScopedDict[T], name: str, entry: T) -> Iterator[None]:
     if name in table or name in names.BUILT_IN:
         raise ExtensionError(f"a plugin named {name} is already registered")
-    table[name] = entry
-    try:
+    with table.including(name, entry):
         yield
-    finally:
-        del table[name]
-
-
-@contextmanager
-def _encoded(family: Family) -> Iterator[None]:
-    ENCODERS.append(family)
-    try:
-        yield
-    finally:
-        ENCODERS.remove(family)
 
 
 @contextmanager
@@ -264,7 +280,7 @@ def _install_plugin(
         stack.enter_context(_listed(FACTORIES, entry.name, _with_attribution(label, plugin)))
         if family is not None:
             stack.enter_context(
-                _encoded(
+                ENCODERS.including(
                     constraint_family(
                         family,
                         is_local=plugin.scope is not Scope.CLUSTER,
@@ -279,7 +295,7 @@ def _install_plugin(
 
 @contextmanager
 def _install_tier(custom: tiers.CustomTier) -> Iterator[None]:
-    with _listed(tiers.CUSTOM_TIERS, custom.name, custom), _encoded(tier_family(custom)):
+    with _listed(tiers.CUSTOM_TIERS, custom.name, custom), ENCODERS.including(tier_family(custom)):
         yield
 
 

@@ -18,7 +18,7 @@ from ..models.conditions import (
     webhook_conditions,
 )
 from ..models.errors import InputError
-from ..models.extensions import ACTIVE
+from ..models.extensions import ACTIVE, trust_notes
 from ..models.kubernetes import kai
 from ..models.kubernetes.gpu_sharing import KAI_MARKS, SHARE_CLAIM
 from ..models.lifecycle.controller_doubts import MIGRATION_MAY_FAIL
@@ -52,6 +52,8 @@ def with_notes_and_conditions(
     plans = [part for part in _parts(document) if isinstance(part, Plan)]
     plan_notes = [note for plan in plans for note in plan.notes]
     plan_conditions = [condition for plan in plans for condition in plan.conditions]
+    if not (isinstance(document, Plan) and document.scheduler == "greedy"):
+        plan_notes += trust_notes("constraint")
     distinct_notes = tuple(
         dict.fromkeys(map(str, (*notes, *document.notes, *plan_notes, *collected_notes())))
     )
@@ -73,6 +75,7 @@ def dict_with_notes(
     document: Mapping[str, Any], notes: Iterable[str], conditions: Iterable[VerdictCondition] = ()
 ) -> dict[str, Any]:
     """Add the input's notes, conditions and the format version to a document that has no model."""
+    notes = (*notes, *trust_notes("constraint"))
     parts = {
         "notes": list(dict.fromkeys(map(str, (*notes, *document.get("notes", ()), *collected_notes())))),
         "conditions": [item.model_dump(mode="json") for item in conditions],

@@ -17,7 +17,6 @@ from ..framework.rules.groups import group_of
 from ..framework.state.state import State
 from ..models.errors import KubestowError
 from ..models.inputs.placements import Decisions
-from ..models.pod_reads import with_known_reads
 from ..models.snapshot import Snapshot
 from .device_views import device_requests, devices, devices_after
 
@@ -106,8 +105,7 @@ class RoundView:
             from .clusters import cluster_from
 
             instance = cluster_from(instance).snapshot
-        with with_known_reads(None):  # the caller's decisions cannot start again
-            self._cluster = cluster = build_cluster(replace(instance, ignores_custom_tiers=True))
+        self._cluster = cluster = build_cluster(replace(instance, ignores_custom_tiers=True))
         self._state = State.initial(cluster)
         self._pods = [self._pod(i) for i in range(len(cluster.pods))]
         self._pending = frozenset(cluster.pending)

@@ -23,7 +23,6 @@ from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
 from ..models.plan_model import VerdictCondition
-from ..models.pod_reads import refining_classes
 from ..planners.causes.evidence import contradictions, observations, scheduler_faults
 from ..planners.causes.root_cause import root_cause
 from ..planners.causes.summary import cause_of_pod, pending_causes, pending_summary
@@ -63,7 +62,6 @@ _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
 
 
-@refining_classes
 @with_search_keywords
 def solve(
     instance: Instance,
@@ -130,7 +128,6 @@ def solve(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
-@refining_classes
 def greedy(
     instance: Instance,
     *,
@@ -198,7 +195,6 @@ def compare(
 def compare(
     instance: Instance, *, against: str, progress: ProgressCallback | None = None, **search: Unpack[Search]
 ) -> Upgraded: ...
-@refining_classes
 @with_search_keywords
 def compare(
     instance: Instance,
@@ -337,7 +333,6 @@ def _read_placements(snapshot: Snapshot, placements: object) -> Placements | Pla
     raise KubestowError("placements: must be a path, a mapping of pods to nodes, a Cluster or a Solution")
 
 
-@refining_classes
 def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Traced:
     """Return every scheduling cycle of one greedy pass: rejections, scores and victims."""
     from ..framework.runs.trace import trace as trace_round
@@ -352,7 +347,6 @@ def trace(instance: Instance, *, progress: ProgressCallback | None = None) -> Tr
     return Traced(dict_with_notes(document, notes, conditions), cluster.name)
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def why(
@@ -403,7 +397,6 @@ def why(
     return made_from(Answer(dict_with_notes(document, notes, conditions)), cluster)
 
 
-@refining_classes
 @collecting_errors()
 def explain(
     instance: Instance,
@@ -451,7 +444,6 @@ def explain(
     return Answer(dict_with_notes(document, notes, conditions))
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def pending(
@@ -476,7 +468,6 @@ def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
     return full_name(cluster.snapshot, pod, namespace)
 
 
-@refining_classes
 @collecting_errors()
 @with_search_keywords
 def fit(

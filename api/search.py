@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, TypedDict, TypeVar, get_type_hints
 
 from ..models.errors import KubestowError, OptionError
 from ..models.eviction_limits import EvictionLimits
-from ..solver.options import SolveOptions, with_time_left
+from ..solver.options import SolveOptions
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -63,10 +63,8 @@ def with_search_keywords(function: F) -> F:
     return function
 
 
-def search_options(search: Mapping[str, Any], *, one_round: bool = False, n_rounds: int = 1) -> SolveOptions:
+def search_options(search: Mapping[str, Any], *, one_round: bool = False) -> SolveOptions:
     """Return the options of a search. `one_round` is set by the operations that support `work_limit`.
-
-    After a restart, the time limit is the time that is left for each of the operation's `n_rounds`.
 
     Raises
     ------
@@ -84,7 +82,7 @@ def search_options(search: Mapping[str, Any], *, one_round: bool = False, n_roun
     if search.get("methods") is not None and not one_round:
         raise KubestowError("methods: only solve, compare and studies support it; omit it")
     try:
-        return with_time_left(SolveOptions(**search), n_rounds)
+        return SolveOptions(**search)
     except OptionError as error:  # Name the keyword, not the command-line flag.
         raise OptionError(error.keyword, error.problem) from None
 

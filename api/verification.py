@@ -16,7 +16,6 @@ from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, differing_rules, has_tier, recorded_extensions, registered
 from ..models.moves import NEW_PODS_RUN
 from ..models.plan_model import LoadOptions, check_version
-from ..models.pod_reads import refining_classes
 from ..planners.check.answers import Finding
 from ..planners.check.documents import check_document, instance_of
 from ..reports.files.document import read_document
@@ -64,7 +63,6 @@ def load_arguments(name: str, document: Mapping[str, Any]) -> dict[str, Any]:
         ) from None
 
 
-@refining_classes
 def check(
     result: Result | Mapping[str, Any] | str | Path, instance: Instance | None = None, *, name: str = "result"
 ) -> Checked:

@@ -14,9 +14,12 @@ The formulas in this package share a notation:
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from ..models.checkpoints import checking
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
+from ..models.scoped import ScopedList
 from . import (
     capacity,
     composite_pod_groups,
@@ -42,7 +45,10 @@ from .family import Family, Preference
 from .preferences import PREFERENCES
 from .problem import Problem
 
-ENCODERS: list[Family] = [
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+_BUILT_IN = [
     scheduled.FAMILY,
     moves.FAMILY,
     capacity.FAMILY,
@@ -62,6 +68,7 @@ ENCODERS: list[Family] = [
     desired_count.FAMILY,
     preferred_topology.FAMILY,
 ]
+ENCODERS = ScopedList(_BUILT_IN)
 """Every family, in the order in which they are encoded: a family may use variables of those before it."""
 
 __all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
@@ -71,7 +78,7 @@ def encode(
     problem: Problem,
     prefer: str = "none",
     watch: ProgressListener = ignore_progress,
-    families: list[Family] = ENCODERS,
+    families: Sequence[Family] = ENCODERS,
 ) -> Context:
     """Build the model of a round from the families that apply to it; `watch` receives the progress."""
     n_encoded = 0

@@ -13,7 +13,9 @@ import numpy as np
 
 from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
+from ..framework.index.caches import Dependency, cached
 from ..framework.index.signature import signature
+from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets
@@ -25,12 +27,12 @@ from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from . import ENCODERS, encode
-from .custom import require_any_representative
 from .device_problem import may_merge
 from .devices.build import device_problem
 from .family import no_limit
 from .node_limits import NodeLimitsPool
-from .problem import PodClass, Problem, by_node
+from .problem import PodClass, Problem, TierCosts, by_node
+from .tier_costs import read_costs
 from .victim_classes import moving_classes, preemptible_classes
 
 if TYPE_CHECKING:
@@ -44,8 +46,6 @@ if TYPE_CHECKING:
 
 # Creating more variables only to validate an encoder would delay the search too much.
 _MAX_VALIDATED_VARIABLES: Final = 200_000
-# The largest model that is built again with other representatives of its classes.
-_MAX_COMPARED_VARIABLES: Final = 10_000
 
 
 @bulk_allocation()
@@ -60,13 +60,34 @@ def build_problem(
         The pods that may move. If it is given, they are the victim classes, and no pod is preempted.
     """
     listener("finding classes: pods")
+    problem = _grouped(cluster, listener, mobility, tier_costs(cluster) if mobility is None else {})
+    _validate_custom_constraints(problem)
+    return problem
+
+
+@cached(Dependency.STRUCTURE, any_queue=True)
+def tier_costs(cluster: Cluster) -> dict[str, TierCosts | None]:
+    """Return the `Problem.tier_costs` of a round, which also hold for its parts."""
+    tiers = [tier for tier in custom_tiers(cluster).values() if tier.encode and not tier.traits]
+    return {tier.name: read_costs(_grouped(cluster, ignore_progress, None, {}), tier) for tier in tiers}
+
+
+def _grouped(
+    cluster: Cluster,
+    listener: ProgressListener,
+    mobility: Mobility | None,
+    costs: dict[str, TierCosts | None],
+) -> Problem:
+    def cost_key(i: int) -> Hashable:
+        return tuple([each.by_pod[i] if each else i for each in costs.values()]) if costs else None
+
     state = State.initial(cluster)
     all_budgets = tuple(budgets(cluster))
     devices = device_problem(cluster, state, None if mobility is None else mobility.replacement_by_pod)
     class_key = _refined_class_key(cluster, _class_key(cluster, devices), mobility)
     pods_by_key: dict[Hashable, list[int]] = {}
     for i in with_checkpoints(cluster.pending, 1):
-        pods_by_key.setdefault(class_key(i), []).append(i)
+        pods_by_key.setdefault((class_key(i), cost_key(i)) if costs else class_key(i), []).append(i)
     if devices is not None and mobility is None:
         pods_by_key = dict(_with_claim_leaders(devices, pods_by_key))
     static_masks = {
@@ -75,7 +96,7 @@ def build_problem(
     }
     if mobility is None:
         preemptors = ((pods[0], static_masks[key]) for key, pods in pods_by_key.items())
-        victims = preemptible_classes(cluster, state, preemptors, listener)
+        victims = preemptible_classes(cluster, state, preemptors, listener, cost_key)
     else:
         victims = moving_classes(cluster, state, mobility, class_key, listener)
 
@@ -89,15 +110,14 @@ def build_problem(
         mobility=mobility,
         levels=cluster.levels,
         victims_on=by_node(victims),
+        tier_costs=costs,
     )
     classes = []
     builder = _ClassBuilder(problem)
     for index, (key, pods) in enumerate(pods_by_key.items()):
         listener("finding classes: classes", index, len(pods_by_key))
         classes.append(builder.build(index, tuple(pods), static_masks[key]))
-    problem = problem.with_classes(classes)
-    _validate_custom_constraints(problem)
-    return problem
+    return problem.with_classes(classes)
 
 
 def _with_claim_leaders(
@@ -123,10 +143,7 @@ def _validate_custom_constraints(problem: Problem) -> None:
     names = {extension.name for extension in ACTIVE if extension.kind == "constraint"}
     families = [family for family in ENCODERS if family.name in names and family.applies(problem)]
     if families and sum(int(cls.mask.sum()) for cls in problem.classes) <= _MAX_VALIDATED_VARIABLES:
-        ctx = encode(problem, families=ENCODERS if problem.devices else families)
-        is_small = len(ctx.model.proto.variables) <= _MAX_COMPARED_VARIABLES
-        if is_small and problem.cluster.known_reads is not None and not problem.devices:
-            require_any_representative(ctx, lambda rotated: encode(rotated, families=families))
+        encode(problem, families=ENCODERS if problem.devices else families)
 
 
 def _refined_class_key(

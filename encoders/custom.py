@@ -2,30 +2,24 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
-from dataclasses import replace
 from itertools import chain
 from numbers import Integral
 from typing import TYPE_CHECKING, Any
 
-from ..framework.classes.guard import call_guarded, too_coarse
 from ..framework.index.real_names import overlay
 from ..framework.planning.measures.custom_tiers import MAX_VALUE, custom_tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import attributed
-from ..models.pod_reads import IDENTITY
 from .family import Family, Relation, Tie, no_relations, no_ties
-from .problem import by_node
 from .terms import Terms
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
 
-    from ..framework.index.cluster import Cluster
     from ..models.tiers import CustomTier
     from .context import Context
-    from .problem import PodClass, Problem, VictimClass
+    from .problem import PodClass, Problem, TierCosts, VictimClass
 
 
 def constraint_family(family: Family, *, is_local: bool, is_static: bool = False) -> Family:
@@ -47,7 +41,7 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
         def call(problem: Problem, *arguments: object) -> object:
             if not any(profile.filters(family.name) for profile in problem.cluster.profiles.values()):
                 return inactive_result
-            return _call_guarded(problem, lambda seen: named(seen, *arguments))
+            return named(_with_real_names(problem), *arguments)
 
         return call
 
@@ -76,15 +70,11 @@ def constraint_family(family: Family, *, is_local: bool, is_static: bool = False
     )
 
 
-def _call_guarded(problem: Problem, function: Callable[[Problem], Any]) -> Any:
-    """Call a user's function with the problem, in which it reads pods as a filter does."""
-
-    def call(cluster: Cluster) -> Any:
-        if cluster is problem.cluster:
-            return function(problem)
-        return function(overlay(problem, cluster=cluster, state=overlay(problem.state, cluster=cluster)))
-
-    return call_guarded(problem.cluster, call)
+def _with_real_names(problem: Problem) -> Problem:
+    """Return the problem with the cluster that users' code reads."""
+    if (cluster := problem.cluster.for_custom_plugins()) is problem.cluster:
+        return problem
+    return overlay(problem, cluster=cluster, state=overlay(problem.state, cluster=cluster))
 
 
 def _relations_on_shared_nodes(problem: Problem, carriers: Iterable[PodClass]) -> Iterator[Relation]:
@@ -102,15 +92,13 @@ def _relations_on_shared_nodes(problem: Problem, carriers: Iterable[PodClass]) -
 
 def tier_family(tier: CustomTier) -> Family:
     """Return the family of a tier. It couples all pods, because the value need not be a sum over them."""
-    label = f"tier {tier.name}"
 
     def applies(problem: Problem) -> bool:
         return problem.mobility is None and tier.name in custom_tiers(problem.cluster)
 
     def encode(ctx: Context) -> None:
         if tier.encode is not None:
-            expression = _run_encoder(ctx, label, tier.encode, is_guarded=tier.needs_guard)
-            ctx.goal(tier.name, tier.sense, _as_terms(ctx, label, expression))
+            ctx.goal(tier.name, tier.sense, tier_terms(ctx, tier))
 
     def ties(problem: Problem) -> list[Tie]:
         return [Tie(problem.classes, problem.victims)] if applies(problem) else []
@@ -118,17 +106,39 @@ def tier_family(tier: CustomTier) -> Family:
     return Family(tier.name, applies, encode, ties=ties)
 
 
-def _run_encoder(
-    ctx: Context, label: str, encode: Callable[[Context], Any], *, is_guarded: bool = True
-) -> Any:
+def tier_terms(ctx: Context, tier: CustomTier) -> Terms:
+    """Return a tier's value in a model: from its costs if they have been read, or else from its encoder."""
+    assert tier.encode is not None
+    label, costs = f"tier {tier.name}", ctx.problem.tier_costs.get(tier.name)
+    terms = _cost_terms(ctx, costs) if costs else _as_terms(ctx, label, _run_encoder(ctx, label, tier.encode))
+    if max(-terms.low, terms.high) > MAX_VALUE:
+        raise ExtensionError(f"{label}: the encoder's expression can exceed ±2**50; use coarser units")
+    return terms
+
+
+def _cost_terms(ctx: Context, costs: TierCosts) -> Terms:
+    terms = Terms(constant=costs.constant)
+    for cls in ctx.problem.classes:
+        row = costs.rows[costs.by_pod[cls.pod]]
+        [nodes] = (cls.mask & (row != 0)).nonzero()
+        terms.extend(ctx.placed([cls], nodes.tolist()).weighted(row[nodes].tolist()))
+    for victim in ctx.problem.victims:
+        if cost := costs.by_pod[victim.pod]:
+            terms.extend(ctx.evicted([victim]), cost)
+    return terms
+
+
+def call_encoder(ctx: Context, label: str, encode: Callable[[Context], Any]) -> Any:
+    """Call a user's encoder, and report its exceptions under `label`."""
+    problem = _with_real_names(ctx.problem)
+    return attributed(label, encode)(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
+
+
+def _run_encoder(ctx: Context, label: str, encode: Callable[[Context], Any]) -> Any:
     """Call a user's encoder, validate what it adds to the model, and return its result."""
     model, proto = ctx.model, ctx.model.proto
     n_goals, n_constraints, n_variables = len(ctx.goals), len(proto.constraints), len(proto.variables)
-
-    def run(problem: Problem) -> Any:
-        return attributed(label, encode)(ctx if problem is ctx.problem else overlay(ctx, problem=problem))
-
-    result = _call_guarded(ctx.problem, run) if is_guarded else run(ctx.problem)
+    result = call_encoder(ctx, label, encode)
     if len(ctx.goals) > n_goals or proto.has_objective() or proto.has_floating_point_objective():
         raise ExtensionError(
             f"{label}: an encoder cannot call model.maximize, model.minimize or ctx.goal; "
@@ -144,22 +154,6 @@ def _run_encoder(
     ):
         ctx.nonlinear_rules.append(label)
     return result
-
-
-def require_any_representative(ctx: Context, encode: Callable[[Problem], Context]) -> None:
-    """Raise `ClassesTooCoarse` if a model changes when another pod represents each class.
-
-    An encoder can single out a representative's index even if its filter treats the whole class equally.
-    """
-    classes = tuple(replace(cls, pods=(*cls.pods[1:], cls.pod)) for cls in ctx.problem.classes)
-    victims = tuple(replace(v, pods=(*v.pods[1:], v.pod)) for v in ctx.problem.victims)
-    rotated = encode(replace(ctx.problem, classes=classes, victims=victims, victims_on=by_node(victims)))
-    if _text_without_names(rotated) != _text_without_names(ctx):
-        raise too_coarse("an encoder tells apart pods of one class", {IDENTITY})
-
-
-def _text_without_names(ctx: Context) -> str:
-    return re.sub(r'name: ".*"', "", str(ctx.model.proto))
 
 
 def is_row(constraint: Any) -> bool:
@@ -194,6 +188,4 @@ def _as_terms(ctx: Context, label: str, expression: Any) -> Terms:
             ctx.model.add(shifted == variable - low)
             terms.constant += coefficient * low
         terms.add(shifted, high - low, coefficient)
-    if max(-terms.low, terms.high) > MAX_VALUE:
-        raise ExtensionError(f"{label}: the encoder's expression can exceed ±2**50; use coarser units")
     return terms

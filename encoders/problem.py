@@ -140,6 +140,18 @@ class VictimTable(NamedTuple):
     sizes: Ints
 
 
+@dataclass(frozen=True, eq=False)
+class TierCosts:
+    """A linear tier's value: `constant`, plus a coefficient for each placement and eviction.
+
+    `by_pod` has a victim's coefficient, or a pending pod's index into `rows`, which are distinct int64[N].
+    """
+
+    constant: int
+    rows: list[Ints]
+    by_pod: dict[int, int]
+
+
 def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]]:
     """Group victim classes by their node."""
     grouped: dict[int, list[VictimClass]] = {}
@@ -170,6 +182,8 @@ class Problem:
     partial : bool
         Whether this is a subproblem that omits some pending pods. An eviction then needs no preemptor in the
         model, because an omitted pod may be that preemptor.
+    tier_costs : dict
+        The costs of each encoded custom tier without traits; None for one that gives each pod its own class.
     """
 
     cluster: Cluster
@@ -183,6 +197,7 @@ class Problem:
     victims_on: dict[int, tuple[VictimClass, ...]] = field(default_factory=dict)
     optional: frozenset[int] = frozenset()
     partial: bool = False
+    tier_costs: dict[str, TierCosts | None] = field(default_factory=dict)
     _memo: dict[Hashable, Any] = field(default_factory=dict, init=False, repr=False)
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:

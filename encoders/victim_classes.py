@@ -50,11 +50,16 @@ class _PreemptorReach(NamedTuple):
 
 
 def preemptible_classes(
-    cluster: Cluster, state: State, preemptors: Iterable[tuple[int, Bools]], listener: ProgressListener
+    cluster: Cluster,
+    state: State,
+    preemptors: Iterable[tuple[int, Bools]],
+    listener: ProgressListener,
+    cost_key: Callable[[int], Hashable],
 ) -> tuple[VictimClass, ...]:
     """Return the running pods that a preemptor could evict, grouped by cost and freed resources.
 
-    `preemptors` has a pod of each pending class, with the nodes that pass its static filters.
+    `preemptors` has a pod of each pending class, with the nodes that pass its static filters. `cost_key`
+    differs for pods that a custom tier may distinguish.
     """
     victims = _preemptible_pods(cluster, state, _preemptor_reach(cluster, preemptors))
     claims, is_occupying = _reserved_claims(state), occupancy_test(cluster)
@@ -71,6 +76,7 @@ def preemptible_classes(
             is_occupying(i),
             min_preemptor_priority(cluster, i),
             claims.get(i, ()),
+            cost_key(i),
         )
 
     # `cls` covers a pod's priority, usage and guard. Most victims are the only one of theirs on their node.

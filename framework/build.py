@@ -24,7 +24,6 @@ from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.snapshot import Snapshot
-from .classes.permutations import require_interchangeable_pods
 from .classes.plugin_keys import plugin_keys
 from .definitions.arrays import Ints
 from .dra.index import device_index
@@ -59,8 +58,6 @@ def build_cluster(
     with bulk_allocation():
         cluster = Cluster(snapshot, watch, like=like)
         classify(cluster, watch, asks_plugins=True)
-    if cluster.known_reads is not None:
-        require_interchangeable_pods(cluster)
     return cluster
 
 

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Literal, ParamSpec, TypeVar
 from uuid import UUID, uuid4
 
 from .errors import ExtensionError, InternalError, is_interrupt
+from .scoped import ScopedList
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable, Iterator, Mapping
+    from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -23,21 +24,26 @@ ExtensionKind = Literal["constraint", "score plugin", "tier", "placement plugin"
 class Extension:
     """A user's plugin or tier.
 
-    `install` adds it to the tables of the calling process for the duration of a block. `identity` makes a
-    copy in another process compare equal to the original.
+    `install` adds it to the caller's tables (`scoped`) for the duration of a block. `traits` returns what it
+    distinguishes of a pod's replicas. `identity` makes a copy in another process equal to the original.
     """
 
     kind: ExtensionKind
     name: str
     install: Callable[[], AbstractContextManager[object]] = field(compare=False)
+    traits: Callable[..., Hashable] | None = field(default=None, compare=False)
     identity: UUID = field(default_factory=uuid4)
+
+    def __post_init__(self) -> None:
+        if not (self.traits is None or callable(self.traits)):
+            raise ExtensionError(f"{self}: traits must be a function of a pod, such as `lambda pod: ()`")
 
     def __str__(self) -> str:
         return f"{self.kind} {self.name}"
 
 
-ACTIVE: list[Extension] = []
-"""The extensions that are registered in this process."""
+ACTIVE: ScopedList[Extension] = ScopedList()
+"""The extensions of the `with` blocks around the caller."""
 
 INHERITED: set[str] = set()
 """The extensions that a scheduler's process receives from its study. Registering one again does nothing."""
@@ -49,12 +55,17 @@ def registered(extension: Extension) -> Iterator[None]:
     if str(extension) in INHERITED:
         yield
         return
-    with extension.install():
-        ACTIVE.append(extension)
-        try:
-            yield
-        finally:
-            ACTIVE.remove(extension)
+    with extension.install(), ACTIVE.including(extension):
+        yield
+
+
+def trust_notes(kind: ExtensionKind) -> list[str]:
+    """Return a note for each constraint or tier whose traits are taken on trust."""
+    return [
+        f"bounds and proofs rest on the declared traits of {each}, which are not verified"
+        for each in ACTIVE
+        if each.kind == kind and each.traits
+    ]
 
 
 def recorded_extensions(document: Mapping[str, object]) -> tuple[str, ...]:

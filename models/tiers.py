@@ -10,6 +10,8 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
+from .scoped import ScopedDict
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable
 
@@ -67,14 +69,9 @@ class CustomTier:
     before: str | None
     traits: Callable[..., Hashable] | None
 
-    @property
-    def needs_guard(self) -> bool:
-        """Whether its bound relies on classes that the user has not vouched for with `traits`."""
-        return self.encode is not None and self.traits is None
 
-
-CUSTOM_TIERS: dict[str, CustomTier] = {}
-"""The custom tiers that are registered in this process, in order of registration."""
+CUSTOM_TIERS: ScopedDict[CustomTier] = ScopedDict()
+"""The custom tiers that are registered, in order of registration."""
 
 
 def weight(priority: int) -> str:

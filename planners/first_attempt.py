@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, cast
 from ..framework.definitions.names import POD_TOPOLOGY_SPREAD
 from ..framework.index.fallback import may_fall_back
 from ..models.kubernetes.annotations import RETRIED
-from ..models.pod_reads import refining_classes
 from ..models.snapshot import Snapshot
 
 if TYPE_CHECKING:
@@ -20,7 +19,6 @@ if TYPE_CHECKING:
     from ..models.kubernetes.pod import Pod
 
 
-@refining_classes
 def after_first_attempt(snapshot: Snapshot) -> Snapshot:
     """Mark the untried pods that fall back because an attempt of kube-scheduler fails.
 

@@ -12,6 +12,7 @@ from ..framework.definitions.status import Code, Status
 from ..framework.queue.clock import SECOND
 from ..models.errors import ExtensionError
 from ..models.lifecycle.owners import with_metadata
+from ..models.scoped import ScopedDict
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -60,7 +61,7 @@ class ReservePlugin(ABC):
         world.agenda.after(round(after * SECOND), update)
 
 
-RESERVE_PLUGINS: Final[dict[str, type[ReservePlugin]]] = {}
+RESERVE_PLUGINS: Final[ScopedDict[type[ReservePlugin]]] = ScopedDict()
 """The plugins of `kubestow.reserve_plugin`, in the order in which they are called."""
 
 

@@ -11,9 +11,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..models.pod_reads import DISCARDED_SECONDS, refining_classes
 from ..models.progress import ignore_progress
-from .options import ProgressCallback, SolveOptions, with_time_left
+from .options import ProgressCallback, SolveOptions
 from .round_run import RoundRun, with_unmet
 
 if TYPE_CHECKING:
@@ -63,7 +62,6 @@ def solve(
     return solve_round(snapshot, options or SolveOptions(), progress, watch=watch).plan
 
 
-@refining_classes
 def solve_round(
     snapshot: Snapshot,
     options: SolveOptions,
@@ -96,7 +94,6 @@ def solve_round(
         Adds to the replayed plan, which has no bounds yet, while greedy or the final bounds may still run. It
         gets a deadline for its optional parts.
     """
-    options, waited = with_time_left(options), waited + DISCARDED_SECONDS.get()
     with RoundRun(snapshot, options, watch, waited, after, like, follow_up=follow_up) as round_:
         round_.start_greedy(needs_plan=False)
         return round_.with_overrun_note(round_.optimal(progress, known, explain))
@@ -107,7 +104,6 @@ def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
     return solve_greedy_round(snapshot, prefer).plan
 
 
-@refining_classes
 def solve_greedy_round(
     snapshot: Snapshot,
     prefer: str = "none",
@@ -122,7 +118,6 @@ def solve_greedy_round(
     It always finishes. If that will be after `time_limit`, the progress line says so.
     """
     options = SolveOptions(prefer=prefer, time_limit=time_limit)
-    options, waited = with_time_left(options), waited + DISCARDED_SECONDS.get()
     with RoundRun(snapshot, options, watch, waited, like=like) as round_:
         return round_.greedy()
 
@@ -144,7 +139,6 @@ def solve_both(
     return optimal.plan, greedy.plan
 
 
-@refining_classes
 def solve_both_rounds(
     snapshot: Snapshot,
     options: SolveOptions,
@@ -161,7 +155,6 @@ def solve_both_rounds(
 
     `explain` adds the caller's results to both plans. The note about a late run includes its time.
     """
-    options, waited = with_time_left(options), waited + DISCARDED_SECONDS.get()
     with RoundRun(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
         if task := round_.start_greedy(needs_plan=True):
             optimal, greedy = with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)

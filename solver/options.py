@@ -9,10 +9,8 @@ from typing import TYPE_CHECKING
 from ..models.cpus import available_cpus
 from ..models.errors import OptionError
 from ..models.eviction_limits import EvictionLimits
-from ..models.pod_reads import DISCARDED_SECONDS
 from ..models.search_methods import option_name, parse_methods
 from ..models.tiers import PREFERENCES
-from .work import is_metering
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -31,8 +29,6 @@ ENGINES = ("local", "dask")
 
 # CP-SAT refuses more threads than this.
 MAX_WORKERS = 10_000
-# A restart without time left still runs the steps that always finish.
-_MIN_RESTART_SECONDS = 0.01
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -108,17 +104,6 @@ class SolveOptions:
             raise OptionError("--engine", f"'{self.engine}' is not one of {', '.join(ENGINES)}")
         if self.dask is not None and self.engine != "dask":
             raise OptionError("--dask", "only the dask engine uses it; set the engine to dask")
-
-
-def with_time_left(options: SolveOptions, n_rounds: int = 1) -> SolveOptions:
-    """Deduct the attempts that an operation has discarded (`refining_classes`) from its time limit.
-
-    If each of `n_rounds` has that limit, they share the loss. A work limit stays, to keep runs repeatable.
-    """
-    seconds = DISCARDED_SECONDS.get() / n_rounds
-    if not seconds or options.work_limit or is_metering():
-        return options
-    return replace(options, time_limit=max(options.time_limit - seconds, _MIN_RESTART_SECONDS))
 
 
 @dataclass(frozen=True)

@@ -25,6 +25,7 @@ from ..models.plan import Plan, Stats
 from ..models.progress import FINISHING_PHASE, ignore_progress
 from ..models.search_methods import LOCAL_SEARCH
 from .backends.interrupts import run_to_the_end
+from .class_notes import class_notes
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
@@ -231,7 +232,8 @@ class RoundRun:
         if not self.baseline.is_running:
             greedy, value, _ = self._greedy()
             solved = replace(solved, baseline=(greedy, tuple(tier.value for tier in value.tiers)))
-        return self._timed(_with_notes(solved, errors), self._time.start)
+        notes = class_notes(self._cluster, is_slow=not all(tier.proven for tier in solved.plan.tiers))
+        return self._timed(_with_notes(solved, (*errors, *notes)), self._time.start)
 
     def with_overrun_note(self, solved: SolvedRound) -> SolvedRound:
         """If the run is late, add a note to its plan. Call this last, so that the times are complete."""

@@ -189,6 +189,11 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
         context["extensions"] = [[reference, code.digest(reference)] for reference in study.extensions]
     if enclosing := [each.install for each in ACTIVE if each not in LISTED]:
         context["registered"] = digest_of_code(enclosing)
+    # A tier's `install` covers its traits.
+    if traits := [
+        each.traits for each in ACTIVE if each.traits and each.kind != "tier" and each not in LISTED
+    ]:
+        context["traits"] = digest_of_code(traits)
     if options and (options.limits or options.tiers):
         # Full rights are omitted, so that the ids of earlier releases stay valid.
         context["options"] = repr((options.limits, options.tiers)).replace(", rights='full'", "")

@@ -14,7 +14,6 @@ from ..instances.profiles import with_profiles
 from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
-from ..models.pod_reads import refining_classes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.rollouts import with_rollouts
@@ -24,7 +23,6 @@ from ..planners.first_attempt import after_first_attempt
 from ..planners.harm.extra_rights import with_extra_rights
 from ..planners.unchecked_proofs import UNCHECKED_ROUND, has_unchecked_proof
 from ..solver.api import SolveOptions, load_solver, solve_both_rounds, solve_greedy_round, solve_round
-from ..solver.options import with_time_left
 from .control_plane.manifests import skip_reason
 from .measures import numbered_measures, run_notes
 from .origins import Loaded, OwnGenerated
@@ -131,10 +129,9 @@ def _options(run: Run) -> SolveOptions:
     )
 
 
-@refining_classes
 def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_seconds: float) -> Solved:
     """Run the run's scheduler, and build a row for each tier."""
-    options = with_time_left(_options(run))
+    options = _options(run)
     known = case.best_given.outcome if case.best_given and run.warm_start else None
     own_fields: dict[str, Any] = {}
     if run.external is not None:

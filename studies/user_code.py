@@ -16,6 +16,7 @@ from uuid import uuid4
 
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, Extension, attributed
+from ..models.scoped import ScopedList
 from ..solver.engines.shipping import pack
 from ..solver.engines.source_files import SOURCES, Sources, importing_from, is_from_sources
 from .code_files import module_files, object_files
@@ -27,7 +28,7 @@ if TYPE_CHECKING:
 _STUDIES: Final[list[ExitStack]] = []
 """The blocks of `UserCode.extended` that are being executed."""
 
-LISTED: Final[list[Extension]] = []
+LISTED: Final[ScopedList[Extension]] = ScopedList()
 """The active extensions that a study or suite lists, as opposed to those of an enclosing `with` block."""
 
 
@@ -68,7 +69,7 @@ class UserCode:
     @contextmanager
     def extended(self, references: Sequence[str]) -> Iterator[None]:
         """Register the extensions that the file lists for a block, in which code is read only once."""
-        n_active, n_listed = len(ACTIVE), len(LISTED)
+        n_active = len(ACTIVE)
         with ExitStack() as stack:
             _STUDIES.append(stack)
             stack.callback(_STUDIES.remove, stack)
@@ -77,11 +78,9 @@ class UserCode:
                     register(stack, reference, self.function(reference))
                 except KubestowError as error:
                     raise InputError(self.file, "", f"extensions[{number}]", str(error)) from None
-            LISTED.extend(ACTIVE[n_active:])
-            try:
-                yield
-            finally:
-                del LISTED[n_listed:]
+            for extension in ACTIVE[n_active:]:
+                stack.enter_context(LISTED.including(extension))
+            yield
 
 
 def register(stack: ExitStack, reference: str, function: Callable[[], object]) -> None:

@@ -1,119 +1,102 @@
-"""Keys that differ for pods which a user's plugin or tier may tell apart.
+"""Keys that differ for pods which a user's extension may tell apart. They are exact or declared.
 
+- An extension with `traits` keeps together the *replicas*, pods with equal owners and specs, of equal traits.
 - A static filter is asked about each pod, and pods with equal verdicts stay together.
-- Any other filter, and any tier, keeps pods apart by their owners and their whole spec. Replicas also part
-  once the code reads a field in which they differ, such as the name (`guard`), or answers differently for
-  them (`permutations`).
-- A score plugin keeps pods apart by the fields that it reads.
+- Any other filter, and a score that greedy caches by class, keeps all pods apart.
+- A tier changes no verdict, so it splits only the classes of the model (`encoders.tier_costs`).
 
 A built-in plugin whose registry entry does not restrict its reads is treated in the same way.
 """
 
 from collections.abc import Hashable, Iterator, Mapping
+from contextlib import suppress
 from copy import copy
-from typing import TYPE_CHECKING, Final, cast
+from inspect import unwrap
+from typing import TYPE_CHECKING, Final
 
 from ...models.checkpoints import with_checkpoints
 from ...models.errors import ExtensionError
-from ...models.extensions import attributed
+from ...models.extensions import ACTIVE, Extension, attributed
 from ...models.kubernetes.pod import Pod
-from ...models.pod_reads import IDENTITY, KNOWN_READS, Path
-from ...models.tiers import CUSTOM_TIERS
 from ..definitions.plugin_reads import unrestricted_plugins
 from ..definitions.status import Status
-from ..plugins import FACTORIES, FilterPlugin, StaticFilter
-from .guard import needs_guard
-from .opaque_index import IndexWatch, OpaqueIndex
-from .watched import PathValues, Watch
+from ..plugins import FACTORIES
+from ..plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
 
-# Above this many pairs of a pending pod and a node, a static filter is asked only about the pods that differ
-# in a field that it reads, unless it uses their indices as data. The replay still asks about each.
-_MAX_PAIRS: Final = 5_000_000
+# Above this many pairs of a running pod and a node, keeping those pods apart costs less than their verdicts.
+_MAX_RUNNING_PAIRS: Final = 5_000_000
+# A static filter that overrides one of these is not described by its `verdicts`.
+_DECIDING_HOOKS: Final = ("pre_filter", "filter_all", "fork", "check", "possible_nodes", "always_rejects")
 
 
 def plugin_keys(cluster: "Cluster") -> list[Hashable] | None:
-    """Return a key for each pod of a cluster that has its built-in classes; None without such code.
+    """Return a key for each pod of a cluster that has its built-in classes; None if they need no split.
 
-    It sets `cluster.known_reads` if the keys hold only while that code reads no further field.
+    It also sets `cluster.unmerged_by`.
     """
-    factories = [FACTORIES[name] for name in unrestricted_plugins() if name in FACTORIES]
-    tiers = [] if cluster.snapshot.ignores_custom_tiers else list(CUSTOM_TIERS.values())
-    if not (factories or tiers) or not cluster.profiles:
+    ignored = "tier" if cluster.snapshot.ignores_custom_tiers else None
+    declaring = [each for each in ACTIVE if each.traits and each.kind != ignored]
+    declared = {each.name for each in declaring if each.kind in ("constraint", "score plugin")}
+    factories = [
+        FACTORIES[name] for name in unrestricted_plugins() if name in FACTORIES and name not in declared
+    ]
+    if not (factories or declaring) or not cluster.profiles:
         return None
-    whole_pods = _WholePodKeys(cluster.first_replica)
-    whole_keys = [whole_pods.of(info.index, info.pod) for info in cluster.pods]
-    filters = [factory for factory in factories if issubclass(factory, FilterPlugin)]
-    static_filters = [factory for factory in filters if issubclass(factory, StaticFilter)]
-    columns = [list(_verdict_keys(factory, cluster, whole_keys)) for factory in static_filters]
-    if tiers or static_filters != filters:
-        columns.append(whole_keys)
-    for tier in tiers:
-        if tier.traits is not None:
-            columns.append(list(map(attributed(f"tier {tier.name}", tier.traits), cluster.pods)))
-    if any(map(needs_guard, factories)) or any(tier.needs_guard for tier in tiers):
-        paths = KNOWN_READS.get()
-        if paths is None or IDENTITY in paths:
-            return list(range(len(cluster.pods)))
-        cluster.known_reads = paths
-        columns.append(list(map(PathValues(paths).of, cluster.pods)))
-    return list(zip(*columns, strict=True))
-
-
-def _verdict_keys(
-    factory: type[StaticFilter], cluster: "Cluster", whole_keys: list[Hashable]
-) -> Iterator[Hashable]:
-    """Yield a key of each pod's verdicts. Pods that agree in all fields read so far may share a call."""
+    if opaque := tuple(factory.name for factory in factories if _needs_single_pods(factory)):
+        cluster.unmerged_by = opaque
+        return list(range(len(cluster.pods)))
     scratch = copy(cluster)
     scratch.caches = {}  # their content depends on the classes
-    reads: set[Path] = set()
-    pending = frozenset(cluster.pending)
-    asks_each = len(pending) * cluster.n_nodes <= _MAX_PAIRS
-    watch_type = Watch if asks_each else IndexWatch
-    watch = watch_type(scratch.for_custom_plugins(), lambda _, path: reads.add(path))
-    view = watch.view(scratch, factory.__module__)
-    try:
-        plugin = factory(view, next(iter(cluster.profiles.values())).args(factory.name))
-    except ExtensionError:  # it recurs without the stand-ins, if it is a mistake
-        yield from range(len(cluster.pods))
-        return
-    numbers: dict[Hashable, int] = {}
-    number_by_fields: dict[Hashable, int] = {}
-    values, n_reads = PathValues(()), 0
-    for info in with_checkpoints(cluster.pods, 1):
-        if len(reads) > n_reads:
-            values, n_reads = PathValues(reads), len(reads)
-            number_by_fields.clear()
-        i = info.index
-        fields = i if asks_each and i in pending else (info.cls, whole_keys[i], values.of(info))
-        if fields not in number_by_fields:
-            if not asks_each and i in pending:
-                asks_each = _uses_index(plugin, i)
-            number_by_fields[fields] = numbers.setdefault(_verdicts_of(plugin, i, reads), len(numbers))
-        yield number_by_fields[fields]
+    view = scratch.for_custom_plugins()
+    columns = [list(_verdict_keys(each, view)) for each in factories if issubclass(each, StaticFilter)]
+    if declaring:
+        whole_pods = _WholePodKeys(cluster.first_replica)
+        columns.append([whole_pods.of(info.index, info.pod) for info in cluster.pods])
+        columns += (_trait_keys(each, view) for each in declaring)
+    return list(zip(*columns, strict=True)) or None
 
 
-def _uses_index(plugin: StaticFilter, i: int) -> bool:
-    """Whether a filter needs pod i's index for more than looking the pod up."""
-    index = OpaqueIndex(i)
-    try:
-        plugin.verdicts(cast("int", index))
-    except (ExtensionError, TypeError):
+def _needs_single_pods(factory: type[Plugin]) -> bool:
+    """Whether a class shares results of a plugin that cannot be compared for all pods in advance."""
+    if issubclass(factory, FilterPlugin) and not issubclass(factory, StaticFilter):
         return True
-    return index.is_used
+    if issubclass(factory, StaticFilter) and any(
+        unwrap(getattr(factory, hook)) is not getattr(StaticFilter, hook) for hook in _DECIDING_HOOKS
+    ):
+        return True
+    return issubclass(factory, ScorePlugin) and (
+        factory.scope is not Scope.CLUSTER or factory.may_prefer is not ScorePlugin.may_prefer
+    )
 
 
-def _verdicts_of(plugin: StaticFilter, i: int, reads: set[Path]) -> Hashable:
+def _trait_keys(extension: Extension, cluster: "Cluster") -> list[Hashable]:
+    assert extension.traits is not None
+    keys = list(map(attributed(str(extension), extension.traits), cluster.pods))
     try:
-        verdicts = plugin.verdicts(i)
-    except ExtensionError:
-        reads.add(IDENTITY)
-        return i  # the error is reported if the round needs this pod's verdicts
-    if verdicts is None or isinstance(verdicts, Status):
-        return repr(verdicts)
-    return verdicts.tobytes()
+        hash(tuple(keys))
+    except TypeError as error:
+        raise ExtensionError(f"{extension}: traits returned an {error}; return a tuple or a number") from None
+    return keys
+
+
+def _verdict_keys(factory: type[StaticFilter], cluster: "Cluster") -> Iterator[Hashable]:
+    """Yield a number for each pod, which is shared only by pods with equal verdicts."""
+    plugins = {name: factory(cluster, each.args(factory.name)) for name, each in cluster.profiles.items()}
+    default = next(iter(plugins.values()))
+    asks_running = len(cluster.bound) * cluster.n_nodes <= _MAX_RUNNING_PAIRS
+    numbers: dict[Hashable, int] = {}
+    for info in with_checkpoints(cluster.pods, 1):
+        key: Hashable = info.index
+        if asks_running or info.initial_node < 0:
+            with suppress(ExtensionError):  # it is reported if the round needs this pod's verdicts
+                verdicts = plugins.get(info.scheduler, default).verdicts(info.index)
+                key = (
+                    repr(verdicts) if verdicts is None or isinstance(verdicts, Status) else verdicts.tobytes()
+                )
+        yield numbers.setdefault(key, len(numbers))
 
 
 class _WholePodKeys:

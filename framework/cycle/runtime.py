@@ -18,7 +18,6 @@ from typing import TYPE_CHECKING, Any, Final, cast
 
 import numpy as np
 
-from ..classes.guard import create_plugin
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
@@ -86,8 +85,10 @@ class Framework:
         self.cluster = cluster
         self.profile = profile
         plugins: dict[str, Plugin] = {
-            name: create_plugin(factory, cluster, profile.args(name))
-            for name, factory in (FACTORIES | {QueueQuota.name: QueueQuota}).items()
+            name: factory(
+                cluster if name in names.BUILT_IN else cluster.for_custom_plugins(), profile.args(name)
+            )
+            for name, factory in (FACTORIES.data | {QueueQuota.name: QueueQuota}).items()
             if any(name in profile.points[point] for point in (PRE_FILTER, FILTER, SCORE))
         }
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from ...models.scoped import ScopedDict
 from . import names
 from .registry import PluginEntry, Reads, by_name, check_points
 
@@ -40,7 +41,7 @@ POINTS: Final = (
     POST_BIND,
 )
 
-PLUGINS: Final[dict[str, PluginEntry]] = by_name(
+_BUILT_IN: Final[dict[str, PluginEntry]] = by_name(
     "PLUGINS",
     (
         PluginEntry(names.SCHEDULING_GATES, frozenset({PRE_ENQUEUE}), hints=True, reads=Reads.CLASS_FIELDS),
@@ -144,6 +145,7 @@ PLUGINS: Final[dict[str, PluginEntry]] = by_name(
         ),
     ),
 )
+PLUGINS: Final = ScopedDict(_BUILT_IN)
 """Every in-tree plugin in upstream's order: the registry that all other plugin tables must match."""
 
 check_points(PLUGINS.values(), POINTS)

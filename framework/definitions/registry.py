@@ -21,7 +21,7 @@ class Reads(Enum):
     CLASS_FIELDS = "class fields"
     """Only the fields of `common_signature`, and the labels that selectors and topology keys name."""
     ANYTHING = "anything"
-    """Any field. `framework.classes` finds the pods that it tells apart, which is slower."""
+    """Any field. `framework.classes` keeps apart the pods that it may distinguish, which is slower."""
 
 
 class PluginEntry(NamedTuple):

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from ...models.kubernetes.features import FeatureGates
+from ...models.scoped import ScopedDict
 from ..definitions.default_plugins import PLUGINS
 from ..definitions.profile import Profile
 from ..definitions.registry import PluginEntry, by_name, check_matches
@@ -62,7 +63,7 @@ GROUP_HINTS: Final[dict[str, type[HintPlugin]]] = by_name("GROUP_HINTS", (GangSc
 TopologyPlacementGenerator registers no events, so every event requeues the pods it rejects.
 """
 
-CUSTOM_HINTS: Final[dict[str, type[HintPlugin]]] = {}
+CUSTOM_HINTS: Final[ScopedDict[type[HintPlugin]]] = ScopedDict()
 """The hints of users' constraints and placement plugins."""
 
 

@@ -20,7 +20,6 @@ from numpy.typing import NDArray
 
 from ...models.checkpoints import checkpoint
 from ...models.kubernetes.pod import Pod
-from ...models.pod_reads import Path
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.released_names import with_released_names
 from ...models.snapshot import Snapshot
@@ -125,8 +124,8 @@ class Cluster:
         Until the pods are classified: for some of them, an earlier pod that `Replicas` finds equal.
     parse_cache : ParseCache
         Parsed objects that a similar cluster can reuse.
-    known_reads : frozenset or None
-        The paths that split its classes, if another read by users' code could refute them (`classes.guard`).
+    unmerged_by : tuple of str
+        The plugins for which replicas are in separate classes, because they declare no traits.
 
     `matchers`, `count_class_of`, `count_class_representatives` and the numbers of classes in `pods` are there
     once `framework.build` has classified the pods.
@@ -135,7 +134,7 @@ class Cluster:
     matchers: MatcherIndex
     count_class_of: Ints
     count_class_representatives: list[int]
-    known_reads: frozenset[Path] | None = None
+    unmerged_by: tuple[str, ...] = ()
 
     def __init__(
         self, snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: "Cluster | None" = None

@@ -7,6 +7,7 @@ has a factory for each one that filters or scores.
 from collections.abc import Mapping
 from typing import Final
 
+from ...models.scoped import ScopedDict
 from ..definitions import registry
 from ..definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.registry import RegistryError, by_name, check_matches
@@ -40,7 +41,7 @@ __all__ = [
 ]
 
 
-FACTORIES: Final[dict[str, type[Plugin]]] = by_name(
+_BUILT_IN: Final[dict[str, type[Plugin]]] = by_name(
     "FACTORIES",
     (
         NodeUnschedulable,
@@ -61,6 +62,7 @@ FACTORIES: Final[dict[str, type[Plugin]]] = by_name(
         NodeDeclaredFeatures,
     ),
 )
+FACTORIES: Final = ScopedDict(_BUILT_IN)
 """The plugin class of each entry that filters or scores."""
 
 

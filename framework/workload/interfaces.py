@@ -12,6 +12,7 @@ from math import inf
 from typing import TYPE_CHECKING, ClassVar
 
 from ...models.kubernetes.config import Plugins
+from ...models.scoped import ScopedDict
 from ..definitions.status import Status
 from .placement import Assignment, Placement, PodGroupInfo
 
@@ -71,7 +72,7 @@ class PlacementScorer(PlacementPlugin):
         return scores
 
 
-CUSTOM_PLACEMENT_PLUGINS: dict[str, type[PlacementPlugin]] = {}
+CUSTOM_PLACEMENT_PLUGINS: ScopedDict[type[PlacementPlugin]] = ScopedDict()
 """The plugins of `kubestow.placement_plugin`, which every variant runs after its built-in ones."""
 
 

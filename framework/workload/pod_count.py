@@ -6,6 +6,7 @@ KEP-5732, "Scheduler Plugins" and "Basic Policy Extension".
 A *pod set* is a set of equivalent members, and a *placement* a candidate set of nodes for the group.
 """
 
+from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, ClassVar
 
@@ -47,7 +48,7 @@ def pods_fitting(
 
     Nodes are judged by the filters that do not depend on where pods are, and by resources.
     """
-    sample_pod = max(info.pod_sets, key=len)[0]
+    sample_pod = _sample_pod(cluster, info)
     nodes = np.flatnonzero(placement.nodes & framework_for(cluster, sample_pod).static_mask(sample_pod))
     demand = resource_demand(cluster, sample_pod)
     if demand is None:
@@ -58,6 +59,14 @@ def pods_fitting(
     for i, n in assignment.items():
         assigned.change(n, cluster.usage[i], 1)
     return len(assignment) + int(copies_fitting(state, demand, nodes, assigned).sum())
+
+
+def _sample_pod(cluster: "Cluster", info: PodGroupInfo) -> int:
+    """Return a pod of the largest pod set, also if an extension keeps replicas in separate classes."""
+    if not cluster.unmerged_by:
+        return max(info.pod_sets, key=len)[0]
+    sizes = Counter(cluster.pods[i].certificate_class for i in info.pods)
+    return max(info.pods, key=lambda i: sizes[cluster.pods[i].certificate_class])
 
 
 def copies_fitting(
@@ -83,7 +92,7 @@ def max_fitting(cluster: "Cluster", state: "State", info: PodGroupInfo, placemen
     grow. The bound is therefore the count without any assignment, plus 1 for each member that may not take
     such space.
     """
-    sample_pod = max(info.pod_sets, key=len)[0]
+    sample_pod = _sample_pod(cluster, info)
     eligible = framework_for(cluster, sample_pod).static_mask(sample_pod)
     sample_demand = resource_demand(cluster, sample_pod)
     n_additional = 0

@@ -18,9 +18,7 @@ from ...framework.state.state import State
 from ...models.errors import InputError
 from ...models.notes import Note
 from ...models.plan import Plan, Stats
-from ...models.pod_reads import refining_classes
 from ...solver.deadline import Deadline
-from ...solver.options import with_time_left
 from ...solver.ordering.assignment import Assignment
 from ...solver.ordering.sequencer import Sequencer
 from ...solver.plans.apply import new_allocations
@@ -43,7 +41,6 @@ if TYPE_CHECKING:
     from ...solver.options import SolveOptions
 
 
-@refining_classes
 def score_given(
     snapshot: Snapshot, given: Placements | Plan, options: SolveOptions, source: str = "the given plan"
 ) -> SolvedRound:
@@ -62,7 +59,7 @@ def score_given(
         moves = moves_of(cluster, given)
     else:
         source, notes = given.source, list(given.notes)
-        moves = _steps(cluster, given, devices, Deadline.after(with_time_left(options).time_limit), notes)
+        moves = _steps(cluster, given, devices, Deadline.after(options.time_limit), notes)
     run = replay_moves(cluster, moves, devices)
     initial, evicted = State.initial(cluster), pods_leaving(moves)
     if run.error:

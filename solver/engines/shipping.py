@@ -9,9 +9,8 @@ from typing import TYPE_CHECKING, Any
 import cloudpickle
 
 from ...models.errors import KubestowError
-from ...models.extensions import ACTIVE, Extension
-from ...models.pod_reads import KNOWN_READS, with_known_reads
-from ..extensions import using
+from ...models.extensions import ACTIVE, Extension, registered
+from ...models.scoped import separate_scope
 from .source_files import SOURCES, importing_from, on_this_machine
 
 if TYPE_CHECKING:
@@ -40,7 +39,7 @@ def unpack(content: bytes) -> Any:
 
 def pack_task(work: Work, task: Any) -> bytes:
     """Serialise a task with the plugins that are registered now, and the code that they need."""
-    return pack((SOURCES, pack((ACTIVE, KNOWN_READS.get(), work, task))))
+    return pack((SOURCES, pack((tuple(ACTIVE), work, task))))
 
 
 def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda progress: None) -> Any:
@@ -49,15 +48,17 @@ def run_task(shared: bytes, task: bytes, report: Callable[[Any], None] = lambda 
     with ExitStack() as stack:
         for sources in code:
             stack.enter_context(importing_from(on_this_machine(sources)))
-        extensions, reads, work, argument = unpack(content)
-        with using(extensions), with_known_reads(reads):
-            return work(_unpack_once(shared, reads, *extensions), argument, report)
+        extensions, work, argument = unpack(content)
+        stack.enter_context(separate_scope())
+        for extension in extensions:
+            stack.enter_context(registered(extension))
+        return work(_unpack_once(shared, *extensions), argument, report)
 
 
 @lru_cache(maxsize=1)
-def _unpack_once(shared: bytes, reads: object, *extensions: Extension) -> Any:
+def _unpack_once(shared: bytes, *extensions: Extension) -> Any:
     """Unpack the shared data, and reuse it for later tasks so that its cluster index is built only once.
 
-    The index depends on the plugins, so `reads` and `extensions` are part of the cache key.
+    The index depends on the plugins, so `extensions` are part of the cache key.
     """
     return unpack(shared)

@@ -23,14 +23,13 @@ from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions import names
 from kubestow.framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER
-from kubestow.framework.definitions.registry import PluginEntry, RegistryError
+from kubestow.framework.definitions.registry import PluginEntry, Reads, RegistryError
 from kubestow.framework.hints.registry import HINT_PLUGINS, check_hints
 from kubestow.framework.plugins import FACTORIES, check_factories
 from kubestow.framework.plugins.base import StaticFilter
 from kubestow.framework.runs.explain import explain
 from kubestow.models.kubernetes.pod import Container
 from kubestow.models.kubernetes.volumes import Volume
-from kubestow.models.pod_reads import refining_classes
 from kubestow.solver.decomposition.components import find_parts
 from kubestow.solver.model.solution import Component
 from kubestow.solver.ordering.components import Relations
@@ -66,7 +65,6 @@ def toy(tmp_path, monkeypatch):
         del sys.modules[name]
 
 
-@refining_classes
 def problem_of(*objects):
     return build_problem(build_cluster(cluster(*objects)))
 
@@ -107,7 +105,8 @@ def test_family_adds_model_constraints(toy):
     assert len(context.model.proto.constraints) > len(without.model.proto.constraints)
 
 
-def test_family_sets_per_node_class_limit(toy):
+def test_family_sets_per_node_class_limit(toy, monkeypatch):
+    monkeypatch.setitem(PLUGINS, toy.name, PLUGINS[toy.name]._replace(reads=Reads.CLASS_FIELDS))
     [_, followers] = problem_of(node("a").label(followers="2"), B, LEADER, FOLLOWERS).classes
     assert followers.limit.tolist() == [2, 3]
 
@@ -173,6 +172,7 @@ def test_node_limits_hold_in_both_schedulers(toy):
 
 def test_static_filter_is_asked_for_pods_that_differ_only_in_what_it_reads(toy, monkeypatch):
     """The filters of kube-scheduler treat these pods alike, so they could share one mask."""
+    monkeypatch.setitem(PLUGINS, toy.name, PLUGINS[toy.name]._replace(reads=Reads.CLASS_FIELDS))
     plugin = importlib.import_module("toy_family.static_plugin").AllowedImage
     monkeypatch.setitem(PLUGINS, plugin.name, PluginEntry(plugin.name, frozenset({FILTER}), hints=False))
     monkeypatch.setitem(FACTORIES, plugin.name, plugin)

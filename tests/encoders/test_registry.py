@@ -37,6 +37,7 @@ SHARED_MODULES = {
     "skew_repair",
     "quota_rows",
     "terms",
+    "tier_costs",
     "victim_classes",
 }
 

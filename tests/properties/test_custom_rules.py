@@ -5,7 +5,6 @@ The reference is the exhaustive search, on a cluster in which each pod is a clas
 
 from dataclasses import replace
 from datetime import UTC, datetime
-from itertools import count
 from random import Random
 
 import numpy as np
@@ -17,15 +16,14 @@ from support.runners.search_params import cp_sat_not_first, set_search_parameter
 from support.sweeps import seeds
 
 import kubestow as ks
+from kubestow.encoders.build import build_problem
 from kubestow.encoders.family import Family
 from kubestow.framework import build
 from kubestow.framework.build import build_cluster
-from kubestow.framework.classes import permutations, plugin_keys
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, ScorePlugin, StaticFilter
 from kubestow.models.kubernetes.meta import OwnerReference
-from kubestow.models.pod_reads import refining_classes
-from kubestow.solver.api import solve, solve_round
+from kubestow.solver.api import solve
 from kubestow.solver.plans.replay import ReplayFailure, replay
 
 EARLY, LATE = datetime(2026, 1, 1, tzinfo=UTC), datetime(2026, 1, 2, tzinfo=UTC)
@@ -243,12 +241,12 @@ def test_plan_under_a_rule_on_any_field_equals_exhaustive_search(pod_field, exte
 
 
 def n_classes(snapshot):
-    indexed = solve_round(snapshot, OPTIONS).cluster
-    return len({indexed.pods[i].cls for i in indexed.pending})
+    return len(build_problem(build_cluster(snapshot)).classes)
 
 
 @pytest.mark.parametrize(
-    "extension, pod_field", [(static_filter, "name"), (local_filter, "owners"), (tier, "limits")]
+    "extension, pod_field",
+    [(static_filter, "name"), (static_filter, "parity"), (tier, "limits"), (tier, "parity")],
 )
 def test_replicas_that_a_rule_treats_alike_share_a_class(extension, pod_field):
     rule = Rule(0, pod_field)
@@ -256,79 +254,6 @@ def test_replicas_that_a_rule_treats_alike_share_a_class(extension, pod_field):
     mark, _ = POD_FIELDS[pod_field]
     with extension(rule):
         assert n_classes(replace(rule.snapshot, pods=(*replicas[:20], *map(mark, replicas[20:])))) == 2
-
-
-def classes_of(*objects):
-    return [info.cls for info in refining_classes(build_cluster)(cluster(*objects)).pods]
-
-
-@pytest.mark.parametrize("extension", [local_filter, tier])
-def test_rule_on_the_index_of_a_victim_splits_its_class(extension):
-    rule = Rule(0, "index field")
-    rule.nodes = lambda cluster: np.ones(cluster.n_nodes, bool)
-    running = [pod(f"old-{k}").on("n0") for k in range(3)]
-    with extension(rule):
-        assert classes_of(node("n0"), *running, pod("new").priority(10)) == [0, 1, 2, 3]
-
-
-def test_encoder_that_singles_out_the_representative_splits_its_class():
-    """The filter never rejects, because only one pod is marked."""
-    rule = Rule(0, "set")
-    rule.is_marked, rule.nodes = lambda c, i: i == 0, lambda c: np.ones(c.n_nodes, bool)
-    with local_filter(rule):
-        assert n_classes(cluster(node("n0", cpu="2"), *(pod(name).req(cpu="1") for name in "abc"))) == 3
-
-
-def test_tier_that_raises_for_an_infeasible_plan_keeps_replicas_together():
-    def price(cluster, placed, evicted):
-        return sum(int(cluster.nodes[n].metadata.labels["price"]) for n in placed.values())
-
-    replicas = [pod(name).select(price="1") for name in "ab"]
-    with ks.tier("rent", "min", price, lambda ctx: 0):
-        assert classes_of(node("n0").label(price="1"), node("n1"), *replicas) == [0, 0]
-
-
-def test_permutation_test_of_a_slow_rule_stops_at_its_time_limit(monkeypatch):
-    monkeypatch.setattr(permutations, "thread_time", count().__next__)
-    calls = []
-    with ks.tier("slow", "min", lambda *plan: calls.append(plan), lambda ctx: 0):
-        classes_of(node("n0"), pod("a"), pod("b"))
-    assert len(calls) == 2
-
-
-def test_later_indices_of_one_operation_get_fewer_random_plans(monkeypatch):
-    monkeypatch.setattr(permutations, "thread_time", lambda: 0)
-    snapshot, calls = cluster(node("n0"), *(pod(f"new-{k}") for k in range(40))), []
-
-    def n_plans():
-        calls.clear()
-        refining_classes(build_cluster)(snapshot)
-        return len(calls) // 2
-
-    with ks.tier("any", "min", lambda *plan: calls.append(plan), lambda ctx: 0):
-        assert refining_classes(lambda: [n_plans() for _ in range(4)])() == [256, 128, 86, 64]
-        assert n_plans() == 256
-
-
-@pytest.mark.parametrize("pod_field", INDEX_RULES)
-def test_static_filter_on_indices_has_exact_classes_in_a_large_round(pod_field, monkeypatch):
-    rule = Rule(0, pod_field)
-    CACHED_MARKS.update({i: i == 3 for i in range(6)})
-    objects = [*rule.snapshot.nodes, *(pod(f"new-{k}") for k in range(6))]
-    with static_filter(rule):
-        expected = classes_of(*objects)
-        monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
-        assert classes_of(*objects) == expected
-    assert set(expected) == {0, 1}
-
-
-def test_static_filter_that_only_looks_pods_up_is_asked_by_class_in_a_large_round(monkeypatch):
-    rule, calls = Rule(0, "owners"), []
-    rule.is_marked = lambda c, i: bool(calls.append((c.pods[i].labels, c.usage[i, 0], c.usage[i])))
-    monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
-    with static_filter(rule):
-        classes_of(node("n0"), *(pod(f"new-{k}") for k in range(40)))
-    assert len(calls) <= 4
 
 
 def test_replay_asks_a_filter_about_each_pod_even_if_classes_are_too_coarse(monkeypatch):

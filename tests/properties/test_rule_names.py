@@ -14,8 +14,6 @@ from kubestow.framework.build import build_cluster
 from kubestow.framework.classes import plugin_keys
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.plugins.base import LocalFilter, StaticFilter
-from kubestow.models.pod_reads import refining_classes
-from kubestow.solver.api import SolveOptions, solve_round
 
 OPTIONS = {"work_limit": 5, "workers": 1}
 
@@ -145,13 +143,13 @@ def test_read_that_only_the_search_makes_splits_the_classes(engine):
 
 def test_round_view_judges_each_replica_by_its_name():
     with second_beside_cache(is_vip_despite_errors):
-        view = refining_classes(ks.RoundView)(cache_and_replicas())
+        view = ks.RoundView(cache_and_replicas())
         first, *others = view.pending
         view.bind(first, view.feasible(first)[0])
         assert [bool(view.feasible(each)) for each in others] == [False, False, True]
 
 
-def test_drain_starts_again_when_a_rule_reads_a_name():
+def test_drain_follows_a_rule_that_reads_a_name():
     replicas = [pod(f"db-{k}").req(cpu="1").owned("StatefulSet/db").on("b") for k in ("vip", 1)]
     cache = pod("cache").label(cache="yes").req(cpu="1").on("a")
     with second_beside_cache(is_vip_despite_errors):
@@ -160,12 +158,6 @@ def test_drain_starts_again_when_a_rule_reads_a_name():
         )
         assert ks.check(drained).holds
     assert drained.to_dict()["verdict"] == "possible"
-
-
-def test_names_of_nodes_and_in_messages_keep_replicas_together():
-    with second_beside_cache(lambda info: "vip" in info.labels):
-        indexed = solve_round(cache_and_replicas(), SolveOptions(**OPTIONS)).cluster
-    assert len({indexed.pods[i].cls for i in indexed.pending}) == 1
 
 
 class OwnNode(StaticFilter):
@@ -191,12 +183,12 @@ def test_drain_shows_a_rule_the_name_that_a_replacement_keeps(cpu, is_possible):
     assert drained.to_dict()["verdict"] == ("possible" if is_possible else "impossible")
 
 
-def test_static_filter_in_a_large_round_splits_by_a_field_that_it_reads_late(monkeypatch):
+def test_static_filter_in_a_large_round_is_asked_about_each_pending_pod(monkeypatch):
     class VipOnly(OwnNode):
         def verdicts(self, i):
             info = self.cluster.pods[i]
             return "cache" not in info.labels and not is_vip_despite_errors(info)
 
-    monkeypatch.setattr(plugin_keys, "_MAX_PAIRS", 0)
+    monkeypatch.setattr(plugin_keys, "_MAX_RUNNING_PAIRS", 0)
     with ks.constraint(VipOnly):
         assert [info.cls for info in build_cluster(cache_and_replicas()).pods] == [0, 1, 1, 1, 2]

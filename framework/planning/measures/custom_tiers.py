@@ -11,7 +11,6 @@ import numpy as np
 from ....models.errors import ExtensionError
 from ....models.extensions import attributed
 from ....models.tiers import CUSTOM_TIERS, CustomTier
-from ...classes.guard import call_guarded
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -26,7 +25,7 @@ UNBOUNDED: Final = 2**52
 
 def custom_tiers(cluster: Cluster) -> Mapping[str, CustomTier]:
     """Return the custom tiers of a round by name."""
-    return {} if cluster.snapshot.ignores_custom_tiers else CUSTOM_TIERS
+    return {} if cluster.snapshot.ignores_custom_tiers else CUSTOM_TIERS.data
 
 
 def custom_value(
@@ -34,11 +33,9 @@ def custom_value(
 ) -> int:
     """Return a custom tier's value for a plan."""
     label = f"tier {tier.name}"
-
-    def value_in(seen: Cluster) -> object:
-        return attributed(label, tier.value)(seen, MappingProxyType(placed), frozenset(victims))
-
-    value = call_guarded(cluster, value_in) if tier.needs_guard else value_in(cluster)
+    value = attributed(label, tier.value)(
+        cluster.for_custom_plugins(), MappingProxyType(placed), frozenset(victims)
+    )
     if not isinstance(value, Real | np.bool_) or not abs(float(value)) <= MAX_VALUE or float(value) % 1:
         raise ExtensionError(
             f"{label}: its value must be an integer within ±2**50, not {value!r}; rescale it"

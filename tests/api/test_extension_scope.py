@@ -1,0 +1,96 @@
+"""An operation uses the extensions of the blocks around it, and no others."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, nullcontext
+from threading import Barrier, Thread
+
+import pytest
+
+import kubestow as ks
+from kubestow.framework.plugins.base import StaticFilter
+
+CLUSTER = ks.cluster(ks.node("east", cpu="2"), ks.node("west", cpu="2"), ks.pod("web").req(cpu="1").times(4))
+PLAIN = {"east", "west"}, ()
+EAST = {"east"}, ("constraint Only",)
+WEST = {"west"}, ("constraint Only",)
+
+
+def only(node):
+    class Only(StaticFilter):
+        name = "Only"
+
+        def verdicts(self, i):
+            return [name != node for name in self.cluster.node_names]
+
+        def explain(self, i, n, verdict):
+            return ("node(s) were elsewhere",)
+
+    return ks.constraint(Only)
+
+
+def outcome():
+    solved = ks.solve(CLUSTER, work_limit=1)
+    return set(solved.placed.values()), solved.extensions
+
+
+@pytest.mark.parametrize(
+    "first, second, expected",
+    [(None, "east", [PLAIN, EAST]), ("east", None, [EAST, PLAIN]), ("east", "west", [EAST, WEST])],
+)
+def test_threads_with_overlapping_blocks_use_their_own_rules(first, second, expected):
+    barrier = Barrier(2, timeout=300)
+
+    def request(node):
+        with only(node) if node else nullcontext():
+            barrier.wait()
+            try:
+                return outcome()
+            finally:
+                barrier.wait()
+
+    with ThreadPoolExecutor(1) as pool:
+        other = pool.submit(request, second)
+        assert [request(first), other.result()] == expected
+
+
+def test_task_of_a_pool_has_the_rules_of_the_block_that_submits_it():
+    with ThreadPoolExecutor(1) as pool:
+        with only("east"):
+            assert pool.submit(outcome).result() == EAST
+        assert pool.submit(outcome).result() == PLAIN
+        with only("west"):
+            assert pool.submit(outcome).result() == WEST
+
+
+def test_thread_has_the_rules_of_the_block_that_starts_it():
+    results = []
+    thread = Thread(target=lambda: results.append(outcome()))
+    with only("east"):
+        thread.start()
+    thread.join()
+    assert results == [EAST]
+
+
+def test_asyncio_tasks_use_their_own_rules():
+    async def request(block, barrier):
+        with block:
+            await barrier.wait()
+            result = outcome()
+            await barrier.wait()
+            return result
+
+    async def both():
+        barrier = asyncio.Barrier(2)
+        return await asyncio.gather(request(only("east"), barrier), request(nullcontext(), barrier))
+
+    assert asyncio.run(both()) == [EAST, PLAIN]
+
+
+def test_blocks_may_end_in_any_order():
+    with ExitStack() as first:
+        first.enter_context(ks.tier("any", "min", lambda *plan: 0))
+        with only("east"):
+            first.close()
+            assert outcome() == EAST
+    assert outcome() == PLAIN
