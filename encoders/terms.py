@@ -31,7 +31,10 @@ class Terms:
     def extend(self, other: Terms, factor: int = 1) -> Terms:
         """Add another expression, scaled."""
         self.variables += other.variables
-        self.coefficients += [factor * c for c in other.coefficients]
+        if len(coefficients := other.coefficients) == 1:  # a tier's encoder may add millions of these
+            self.coefficients.append(factor * coefficients[0])
+        else:
+            self.coefficients += [factor * c for c in coefficients]
         self.uppers += other.uppers
         self.constant += factor * other.constant
         return self

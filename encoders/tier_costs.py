@@ -90,28 +90,34 @@ class _NumberedContext(Context):
     def __init__(self, problem: Problem) -> None:
         self.problem, self._memo = problem, {}
         self.needs_model = False
-        self._n_nodes = problem.cluster.n_nodes
-        self._masks = [cls.mask.tobytes() for cls in problem.classes]
-        self._n_pairs = len(problem.classes) * self._n_nodes
+        n_nodes = problem.cluster.n_nodes
+        masks = {id(cls.mask): cls.mask for cls in problem.classes}  # classes share them
+        by_mask = {key: {n: n for n in np.flatnonzero(mask).tolist()} for key, mask in masks.items()}
+        self._offsets = [by_mask[id(cls.mask)] for cls in problem.classes]  # its nodes, as plain integers
+        self._firsts: list[Any] = [_FIRST + cls.index * n_nodes for cls in problem.classes]
+        self._n_pairs = len(problem.classes) * n_nodes
         first: Any = _FIRST + self._n_pairs
         self.evictions = {victim.index: first + victim.index for victim in problem.victims}
 
-    def __getattr__(self, name: str) -> NoReturn:
-        self.needs_model |= name == "model"
-        raise AttributeError(name)
+    @property
+    def model(self) -> NoReturn:  # type: ignore[override]
+        self.needs_model = True
+        raise AttributeError("model")
 
     def placed(self, classes: Iterable[PodClass], nodes: Iterable[int] | None = None) -> Terms:
+        if type(classes) is list and type(nodes) is list and len(classes) == len(nodes) == 1:  # most calls
+            index, node = classes[0].index, nodes[0]
+            if (offset := self._offsets[index].get(node)) is not None:
+                if not (index + offset) & 63:
+                    checkpoint(32)
+                return Terms([self._firsts[index] + offset], [1], [1])
         numbers: list[Any] = []
-        n_nodes = self._n_nodes
-        nodes = range(n_nodes) if nodes is None else list(nodes)
+        nodes = None if nodes is None else list(nodes)
         for cls in classes:
-            mask, first = self._masks[cls.index], _FIRST + cls.index * n_nodes
-            for node in nodes:
-                if 0 <= node < n_nodes and mask[node]:
-                    numbers.append(first + int(node))
-        size = len(numbers)
-        checkpoint(1 + size // 16)
-        return Terms(numbers, [1] * size, [1] * size)
+            offsets, first = self._offsets[cls.index], self._firsts[cls.index]
+            numbers += [first + offsets[n] for n in (offsets if nodes is None else nodes) if n in offsets]
+        checkpoint(1 + len(numbers) // 16)
+        return Terms(numbers, [1] * len(numbers), [1] * len(numbers))
 
     def read(self, tier: CustomTier) -> tuple[Ints, Ints, int] | None:
         """Return a tier's decisions, their coefficients and its constant; None unless it is a plain sum."""
@@ -130,7 +136,9 @@ class _NumberedContext(Context):
         coefficients = np.array(terms.coefficients or np.zeros(0, np.int64))
         if any(np.asarray(each).dtype.kind != "i" for each in (numbers, coefficients, terms.constant)):
             return None
+        constant = int(terms.constant)
+        del terms  # it may take hundreds of megabytes
         numbers = numbers - _FIRST
         if ((numbers < 0) | (numbers >= self._n_pairs + len(self.evictions))).any():
             return None
-        return numbers, coefficients, int(terms.constant)
+        return numbers, coefficients, constant

@@ -25,11 +25,11 @@ from ..models.plan import Plan, Stats
 from ..models.progress import FINISHING_PHASE, ignore_progress
 from ..models.search_methods import LOCAL_SEARCH
 from .backends.interrupts import run_to_the_end
-from .class_notes import class_notes
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core, require_engine
 from .engines.shared_round import SharedRound
+from .extension_classes import class_notes, read_tier_costs
 from .failures import collecting_errors, containing_errors
 from .greedy_pace import GreedyPace
 from .ordering.pdb_order import compliant_victims_first
@@ -161,6 +161,7 @@ class RoundRun:
         self.end_of_diagnosis = self._time.end_of_diagnosis()
         if len(cluster.pending) < _LATE_BASELINE_PODS or not has_spare_core(options):
             self._greedy()
+            self._read_tier_costs()
             return None
 
         prepare_cycles(cluster, len(cluster.pending))
@@ -168,6 +169,7 @@ class RoundRun:
         task = BackgroundTask(_greedy_task, shared, self.end_of_diagnosis if needs_plan else None)
         self.baseline.delegate_to(task)
         self._time.n_printed_plans = 2 if needs_plan else 1
+        self._read_tier_costs()
         if not options.uses(LOCAL_SEARCH):  # the other methods start from greedy's plan
             return task
         from .search.late_baseline import LateBaseline, problem_to_search_at_once
@@ -182,6 +184,10 @@ class RoundRun:
             self.end_of_diagnosis, self._time.end.reserving(self._estimates.preparing_seconds)
         )
         return task
+
+    def _read_tier_costs(self) -> None:
+        deadline = NEVER if self._time.options.work_limit else self._time.end
+        self._estimates.unrelated_seconds += read_tier_costs(self._cluster, deadline)
 
     def _greedy(self) -> GreedyResult:
         """Return greedy's result, after waiting for its process or running it here."""

@@ -148,6 +148,7 @@ class RoundEstimates:
     ) -> None:
         self._cluster, self._time, self._baseline = cluster, timetable, baseline
         self.preparing_seconds = timetable.indexing_seconds
+        self.unrelated_seconds = 0.0  # of the preparation, which do not predict the time for output
         self.last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         self._searches_at_once = False
         self._n_evictions = 0  # in the best plan so far
@@ -156,7 +157,8 @@ class RoundEstimates:
 
     def end_preparation(self, *, searches_at_once: bool) -> None:
         """Record that the classes are built, and whether the search starts without greedy's plan."""
-        self.preparing_seconds, self._searches_at_once = self._time.elapsed, searches_at_once
+        self.preparing_seconds = self._time.elapsed - self.unrelated_seconds
+        self._searches_at_once = searches_at_once
         self.expect_greedy_until(self._end_of_greedy)
 
     def expect_greedy_until(self, end: float) -> None:

@@ -11,7 +11,8 @@ from kubestow.encoders import tier_costs
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 from kubestow.framework.plugins.base import Scope, ScorePlugin, StaticFilter
-from kubestow.solver.class_notes import class_notes
+from kubestow.solver.deadline import Deadline
+from kubestow.solver.extension_classes import class_notes, read_tier_costs
 
 CLUSTER = ks.cluster([ks.node(f"n{k}", cpu="2") for k in range(3)], ks.pod("task").req(cpu="1").times(6))
 LATENCY = np.where(np.array([2, 0, 0, 1, 2, 1])[:, None] == np.arange(3), 1, 10)
@@ -171,3 +172,10 @@ def test_static_filter_that_bypasses_its_verdicts_keeps_pods_apart():
 
     with ks.constraint(Near):
         assert classes() == SINGLE
+
+
+def test_tier_whose_costs_take_too_long_keeps_pods_apart():
+    with ks.tier("latency", "min", total, as_terms):
+        cluster = build_cluster(CLUSTER.snapshot)
+        read_tier_costs(cluster, Deadline.after(-1))
+        assert [cls.pods for cls in build_problem(cluster).classes] == SINGLE

@@ -1,4 +1,4 @@
-"""Notes on the classes of a round with extensions (docs/reference/plugin-inputs.md)."""
+"""The time that a round's extensions get for their classes, and notes on those."""
 
 from __future__ import annotations
 
@@ -6,12 +6,33 @@ from typing import TYPE_CHECKING, Final
 
 from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..models.extensions import ACTIVE, trust_notes
+from ..models.memory import collection_paused
+from .deadline import Deadline, OutOfTime, monotonic
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
 
 # From this many pairs of a pod and a node, it takes noticeable time to compare all verdicts or costs.
 _MANY_PAIRS: Final = 1_000_000
+# The share of the remaining time for reading the costs of tiers.
+_COSTS_SHARE: Final = 0.6
+
+
+def read_tier_costs(cluster: Cluster, deadline: Deadline) -> float:
+    """Read the costs of custom tiers or, if that takes too long, keep all pods apart; return the seconds."""
+    if not (
+        names := [name for name, tier in custom_tiers(cluster).items() if tier.encode and not tier.traits]
+    ):
+        return 0.0
+    from ..encoders.build import tier_costs
+
+    start = monotonic()
+    try:
+        with deadline.fraction(_COSTS_SHARE).enforced(), collection_paused():
+            tier_costs(cluster)
+    except OutOfTime:
+        cluster.caches[tier_costs] = dict.fromkeys(names)
+    return monotonic() - start
 
 
 def class_notes(cluster: Cluster, *, is_slow: bool) -> list[str]:
