@@ -429,10 +429,9 @@ class ClassViews:
     def of(self, cls: int, cycle_state: "CycleState", state: "State") -> ClassView | None:
         """Return the up-to-date view of a class, given the PreFilter results of one of its pods.
 
-        Return None if PreFilter rejected the pod, or if an expensive filter must skip the nodes that earlier
-        filters reject (`CycleState.filters_sequentially`), because a view evaluates all nodes.
+        Return None if PreFilter rejected the pod.
         """
-        if cycle_state.rejected is not None or cycle_state.filters_sequentially:
+        if cycle_state.rejected is not None:
             return None
         number = self._number_of_class.get(cls)
         new_view, view = partial(ClassView, self._scorers, self._profile, cycle_state, self._static), None

@@ -202,11 +202,15 @@ def _choose_node(framework: "Framework", state: "State", cycle: Cycle) -> int | 
         if not len(result.feasible):
             return _choose_among_all(framework, state, cycle, result)
     view = framework.class_view(state, cycle.pod)
+    chosen = None
     if view is not None:
         chosen = _choose_by_view(framework, view, state, cycle)
-        if chosen is not None:
-            cycle.brief = True
-            return chosen
+    elif with_devices := framework.view_with_devices(state, cycle.pod, cycle.considered_nodes):
+        view, passed = with_devices
+        chosen = best_node(framework, view, state, cycle.pod, passed)
+    if chosen is not None:
+        cycle.brief = True
+        return chosen
     return _choose_among_all(framework, state, cycle, result)
 
 

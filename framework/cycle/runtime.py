@@ -21,9 +21,11 @@ import numpy as np
 from ..definitions import names
 from ..definitions.arrays import Bools, Ints
 from ..definitions.default_plugins import FILTER, PRE_FILTER, PRE_SCORE, SCORE
+from ..definitions.names import BUILT_IN
 from ..definitions.plugin_reads import reads_only_node_rules, unrestricted_plugins
 from ..definitions.profile import Profile
 from ..definitions.status import SUCCESS, Code, Status
+from ..dra.allocation_cache import ERROR, FITS
 from ..index.caches import Dependency, cached, recently_used
 from ..loops.active import loops_for
 from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
@@ -143,6 +145,7 @@ class Framework:
         }
         self._static_results: dict[Hashable, StaticResult] = {}
         self._views = ClassViews(self._scores, profile, cluster.name_ranks)
+        self._has_only_built_in_plugins = all(map(BUILT_IN.issuperset, profile.points.values()))
         self.last_failed = False
         self.resources_filter = next((p for p in self._filters if isinstance(p, NodeResourcesFit)), None)
         self.device_filter = next((p for p in self._filters if isinstance(p, DynamicResources)), None)
@@ -364,7 +367,30 @@ class Framework:
 
     def class_view(self, state: "State", i: int) -> ClassView | None:
         """Return the per-node results of pod i's class; None if its filters must run individually."""
-        return self._views.of(self.cluster.pods[i].cls, self.pre_filter(state, i), state)
+        cycle = self.pre_filter(state, i)
+        return None if cycle.filters_sequentially else self._views.of(self.cluster.pods[i].cls, cycle, state)
+
+    def view_with_devices(
+        self, state: "State", i: int, within: Bools | None
+    ) -> tuple[ClassView, Bools] | None:
+        """Return the view of a pod that needs devices, and its `feasible_mask`.
+
+        Pods that differ only in their claims share the view. None if the filters must run individually: the
+        allocator fails on a node or is not the last filter, or a user's plugin may read the claims.
+        """
+        cycle, devices = self.pre_filter(state, i), self.device_filter
+        if devices is None or not (cycle.filters_sequentially and self._has_only_built_in_plugins):
+            return None
+        last, data = cycle.active_filters[-1]
+        key = ~self.cluster.pods[i].cls_ignoring_claims  # negative, unlike a class
+        if last is not devices or (view := self._views.of(key, cycle, state)) is None:
+            return None
+        # An error also counts on a node that passes only beside its nominated pods, so ask about all these.
+        asked = view.passing_mask if within is None else view.passing_mask & within
+        verdicts = devices.filter_passed(data, state, i, asked)
+        if np.count_nonzero(asked & (verdicts == ERROR)):
+            return None
+        return view, self.feasible_mask(view, state, i, asked & (verdicts == FITS))
 
     def feasible_nodes(self, view: ClassView, state: "State", i: int, within: Bools | None) -> Ints:
         """Return the indices of the nodes in the mask that `feasible_mask` returns."""
@@ -386,7 +412,7 @@ class Framework:
         passed = view.passing_mask if within is None else view.passing_mask & within
         # The view covers all filters except those that read other nodes.
         for plugin, data in cycle.active_filters:
-            if plugin.scope is Scope.CLUSTER:
+            if plugin.scope is Scope.CLUSTER and plugin is not self.device_filter:  # see `view_with_devices`
                 passed = passed & plugin.passing(data, state, i)
         if state.nominated and np.count_nonzero(passed):
             for plugin, data in cycle.active_filters:

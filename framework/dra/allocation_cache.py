@@ -2,13 +2,14 @@
 
 A result depends only on the devices that the node can access and on their usage. Each change to a pool's
 usage gives the pool a new, higher version (`ClaimState.pool_versions`). A cached result is therefore valid as
-long as the highest version among the node's pools is unchanged.
+long as the highest version among the node's pools is unchanged. Results that need a search are also kept by
+the shape and usage of the devices, so that nodes in equal states share them.
 
 `Inventory.pools_of_nodes` is padded with -1. That index reads a spare last entry of `pool_versions`, which
 stays 0 and so never raises the highest version.
 """
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 from fractions import Fraction
 from typing import TYPE_CHECKING, Final, NamedTuple
 
@@ -16,8 +17,11 @@ import numpy as np
 
 from ..definitions.arrays import Bools, Ints
 from .allocation import Pick
-from .claims import ClaimSpec
+from .capacity import Amounts
+from .claims import Alternative, ClaimSpec
+from .devices import View
 from .inventory import Inventory
+from .plain_shares import plain_shares
 from .search import AllocatorOptions, InvalidPoolsError, SearchError, SearchTimeout, allocate
 from .selection import AllocatorError
 
@@ -37,6 +41,13 @@ INVALID_POOL: Final = 5
 
 NEVER: Final = -1
 """The version of a node for which nothing is cached."""
+
+
+_MAX_STATES: Final = 4096
+"""The most results that one cache keeps by usage; beyond it, all are dropped."""
+
+_Positions = list[list[tuple[Alternative, int, Amounts | None]]]
+"""The picks of each claim, with each device as its position in the view."""
 
 
 class AllocatorResult(NamedTuple):
@@ -75,6 +86,7 @@ class AllocationCache:
         self._options = options
         self._without_counter_leak: AllocationCache | None = None
         self._specs = tuple(specs)
+        self._by_usage: dict[Hashable, _Positions | None] = {}
         n_nodes = len(inventory.pools_of_nodes)
         self._verdicts: NDArray[np.uint8] = np.zeros(n_nodes, dtype=np.uint8)
         self._versions: Ints = np.full(n_nodes, NEVER, dtype=np.int64)
@@ -98,17 +110,19 @@ class AllocationCache:
         """Return the allocator's result on node n, from the cache if it is still valid."""
         version = max(claims.pool_versions[self._inventory.pools_of_nodes[n]].tolist())
         result = self._results[n]
-        if result is None or self._versions[n] != version:
-            result = self._results[n] = self.run_allocator(claims, n)
-            self._verdicts[n] = result.verdict
-            self._versions[n] = version
+        return self._refresh(claims, n, version) if result is None or self._versions[n] != version else result
+
+    def _refresh(self, claims: "ClaimState", n: int, version: int) -> AllocatorResult:
+        result = self._results[n] = self.run_allocator(claims, n)
+        self._verdicts[n] = result.verdict
+        self._versions[n] = version
         return result
 
     def verdicts(self, claims: "ClaimState", nodes: Bools) -> "NDArray[np.uint8]":
         """Return the verdicts on some nodes; uint8[N], read-only, undefined for the other nodes."""
         newest = claims.pool_versions.take(self._inventory.pools_of_nodes.T).max(axis=0)
-        for n in np.flatnonzero(nodes & (newest != self._versions)).tolist():
-            self.on_node(claims, n)
+        for n in (nodes & (newest != self._versions)).nonzero()[0].tolist():
+            self._refresh(claims, n, newest.item(n))
         return self._verdicts
 
     def exhausted(self, claims: "ClaimState", n: int) -> list[tuple[str, Fraction, Fraction]]:
@@ -123,7 +137,7 @@ class AllocationCache:
         counter_numbers = {number for device in devices for number, _ in device.counters}
         for number in sorted(counter_numbers):
             freed = counters.without_limit(number)
-            if allocate(view, self._specs, claims.current_usage(), freed, self._options) is not None:
+            if allocate(view, self._specs, claims, freed, self._options) is not None:
                 amounts = (amount for i, amount in counters.consumers_of(number).items() if claims.is_held(i))
                 value = counters.values[number]
                 exhausted.append((counters.labels[number], value, value - sum(amounts, Fraction(0))))
@@ -134,8 +148,7 @@ class AllocationCache:
         if self._inventory.error:
             return AllocatorResult(ERROR, error=AllocatorError(self._inventory.error))
         try:
-            view, counters = self._inventory.view(n), self._inventory.counters
-            picks = allocate(view, self._specs, claims.current_usage(), counters, self._options)
+            picks = self._allocate(self._inventory.view(n), claims)
         except SearchTimeout:
             return AllocatorResult(TIMEOUT)
         except InvalidPoolsError:
@@ -143,3 +156,24 @@ class AllocationCache:
         except SearchError as error:
             return AllocatorResult(ERROR, claim=error.claim, error=error.error)
         return AllocatorResult(NO_FIT) if picks is None else AllocatorResult(FITS, tuple(map(tuple, picks)))
+
+    def _allocate(self, view: View, claims: "ClaimState") -> list[list[Pick]] | None:
+        """Return what `allocate` does, searching only once for each state of equivalent devices."""
+        specs, counters, devices = self._specs, self._inventory.counters, view.devices
+        fast_path = plain_shares(view, specs, repeated=self._options.repeated_shares)
+        if fast_path is not None:
+            return fast_path.first(view, claims, counters)
+        key = claims.usage_key(view), *[view.shape(spec.attributes) for spec in specs]
+        if key not in self._by_usage:
+            if len(self._by_usage) >= _MAX_STATES:
+                self._by_usage.clear()
+            picks = allocate(view, specs, claims, counters, self._options)
+            self._by_usage[key] = (
+                None
+                if picks is None
+                else [[(a, devices.index(d), used) for a, d, used in claim] for claim in picks]
+            )
+            return picks
+        if (positions := self._by_usage[key]) is None:
+            return None
+        return [[Pick(a, devices[k], used) for a, k, used in claim] for claim in positions]

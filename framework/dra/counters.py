@@ -10,7 +10,7 @@ tests or takes a device's counters in one subtraction. A field holds the free am
 Source: k8s.io/dynamic-resource-allocation/structured (allocator_experimental.go, pools_experimental.go).
 """
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from copy import copy
 from fractions import Fraction
 from math import gcd, lcm
@@ -163,9 +163,8 @@ class Counters:
             self._consumers = list(map(self.consumers_of, range(len(self.values))))
         return self._consumers
 
-    def free(self, scope: CounterScope, is_held: Callable[[int], bool]) -> int:
-        """Return the packed amounts that the held devices, by identity, leave free."""
-        used = sum(map(scope.packed.__getitem__, filter(is_held, scope.packed)))
+    def free(self, scope: CounterScope, used: int) -> int:
+        """Return the packed amounts that a packed consumption leaves free."""
         return scope.layout.unused + self._added.get(scope, 0) - used
 
     def without_limit(self, number: int) -> "Counters":

@@ -51,6 +51,8 @@ class Inventory:
         The number of pools that have slices.
     pool_of : list of int
         Pool number by identity; at least `n_pools` for a pool that only an allocation names.
+    scopes_of_pool : dict
+        By pool number, the scopes whose counters some device consumes.
     error : str
         Why pools cannot be determined (an unparsable node selector); empty otherwise.
     """
@@ -65,6 +67,7 @@ class Inventory:
         self.ids: dict[DeviceId, int] = {}
         self.pool_of: list[int] = []
         self.contents: list[Device] = []
+        self.scopes_of_pool: dict[int, list[CounterScope]] = {}
         self.error = ""
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
@@ -174,6 +177,8 @@ class Inventory:
             self.counters.add(scope, [d.spec for d in devices], [d.identity for d in devices])
             for device, demand in zip(devices, scope.layout.demands, strict=True):
                 device.demand = demand
+            if scope.layout.values:
+                self.scopes_of_pool.setdefault(self.pool_of[devices[0].identity], []).append(scope)
 
     def _devices_of(self, slice_: Slice, first_number: int) -> Iterator[Device]:
         """Build a slice's devices, and register their identities, contents and capacity classes."""

@@ -105,6 +105,9 @@ class Usage(Protocol):
     def consumed(self, identity: int) -> Amounts:
         """Return the other claims' consumption of a shared device's capacities."""
 
+    def counters_used(self, scope: CounterScope) -> int:
+        """Return the sum of `scope.packed` over the held devices."""
+
 
 class ConstraintError(Exception):
     """A device that must be chosen, and that a constraint does not allow."""
@@ -263,7 +266,7 @@ class PartialAllocation:
     def _counters_suffice(self, device: Device) -> bool:
         scope = device.slice.scope
         if scope not in self._free:
-            self._free[scope] = self._counters.free(scope, self._usage.is_held)
+            self._free[scope] = self._counters.free(scope, self._usage.counters_used(scope))
         return device.demand.fits(self._free[scope])
 
     def _add_counter_usage(self, device: Device, sign: int) -> None:

@@ -59,16 +59,18 @@ class Shares(NamedTuple):
         scope, free = None, 0
         for position, consumed, limits in self.devices:
             device = devices[position]
-            if usage.in_use(device.identity):
-                continue
-            if limits and not is_within(usage.consumed(device.identity), limits):
-                continue
-            if device.demand.guards and not (device.shared and usage.is_held(device.identity)):
+            _, packed, guards = device.demand
+            if guards:
                 if device.slice.scope is not scope:
                     scope = device.slice.scope
-                    free = counters.free(scope, usage.is_held)
-                if not device.demand.fits(free):
+                    free = counters.free(scope, usage.counters_used(scope))
+                is_exhausted = (free - packed) & guards != guards  # `CounterDemand.fits`, inlined
+                if is_exhausted and not (device.shared and usage.is_held(device.identity)):
                     continue
+            if (limits and not is_within(usage.consumed(device.identity), limits)) or usage.in_use(
+                device.identity
+            ):
+                continue
             picks.append(Pick(self.want, device, consumed))
             if len(picks) == self.want.count:
                 return [picks]
@@ -111,7 +113,7 @@ def _compute_shares(view: "View", spec: ClaimSpec, *, repeated: bool) -> Shares 
     ):
         return None
     matches = candidates(view, alternative.selection)
-    if any(error is not None for _, error in matches):
+    if any(error is not None for _, error in matches) or any(pool.invalid for pool in view.pools):
         return None
     matching = {device for device, _ in matches if device is not None}
     several = alternative.count > 1

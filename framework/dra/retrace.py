@@ -115,13 +115,9 @@ class _Retracer:
         repeated = next((id_ for k, id_ in enumerate(ids) if id_ in ids[:k]), None)
         if repeated is not None and not self._release.repeats_shares(alternative.device_class):
             return f"device {repeated} twice for {alternative.result_name}"
-        matching = {
-            device.id
-            for device, error in candidates(self._view, alternative.selection)
-            if device and not error
-        }
+        matching = candidates(self._view, alternative.selection)
         for result, device in given:
-            if device.id not in matching:
+            if (device, None) not in matching:
                 return f"device {device.id}, which {alternative.result_name} does not select"
             amounts = alternative.consumption(device) if device.shared else None
             if result.admin != alternative.admin or bool(result.share) != device.shared:

@@ -16,10 +16,11 @@ from copy import copy
 from fractions import Fraction
 from functools import lru_cache
 from itertools import count
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
+from ...models.memory import bulk_allocation
 from .allocation import Allocation, DeviceResult
 from .capacity import Amounts
 from .index import Consumer, DeviceIndex, device_index
@@ -28,12 +29,14 @@ from .pod_claims import is_extended
 if TYPE_CHECKING:
     from ..definitions.arrays import Ints
     from ..index.cluster import Cluster
+    from .counters import CounterScope
+    from .devices import View
 
 _NOTHING: Final[Amounts] = {}
 # The dictionaries of a `ClaimState`, in two groups. Their values are never changed in place, so shallow
 # copies suffice.
 _CLAIM_TABLES: Final = ("_added_by_pod", "allocations", "reserved", "_claims_of")
-_USAGE_TABLES: Final = ("_exclusive", "_held", "_consumed")
+_USAGE_TABLES: Final = ("_exclusive", "_held", "_consumed", "_counters_used")
 _stamps = count(1)  # shared by all states, so that diverging copies never reuse a version
 
 
@@ -41,12 +44,6 @@ _stamps = count(1)  # shared by all states, so that diverging copies never reuse
 def _sum(total: tuple[int, int], amount: tuple[int, int], sign: int) -> Fraction:
     """Add or subtract two ratios. Few sums are distinct, and a `Fraction` is slow to add or hash."""
     return Fraction(*total) + sign * Fraction(*amount)
-
-
-class _CurrentUsage(NamedTuple):
-    in_use: Callable[..., bool]
-    is_held: Callable[..., bool]
-    consumed: Callable[..., Amounts]
 
 
 class ClaimState:
@@ -70,6 +67,7 @@ class ClaimState:
         "_added_by_pod",
         "_claims_of",
         "_consumed",
+        "_counters_used",
         "_exclusive",
         "_held",
         "_index",
@@ -92,6 +90,7 @@ class ClaimState:
         self._exclusive: dict[int, int] = {}
         self._held: dict[int, int] = {}
         self._consumed: dict[int, Amounts] = {}
+        self._counters_used: dict[int, int] = {}  # by `CounterScope.first`
         # For each pod that has claims, the allocations and reservations made by its `place`.
         self._added_by_pod: dict[int, tuple[tuple[str, ...], tuple[tuple[str, Consumer], ...]]] = {}
         for key, allocation in index.initial_allocations.items():
@@ -105,7 +104,10 @@ class ClaimState:
     def of(cls, cluster: "Cluster") -> "ClaimState | None":
         """Return the claims of a cluster's input; None if it uses no devices."""
         index = device_index(cluster)
-        return None if index is None else cls(index)
+        if index is None:
+            return None
+        with bulk_allocation():
+            return cls(index)
 
     # -- changes --
 
@@ -228,9 +230,25 @@ class ClaimState:
         """Return the consumed capacities of a shared device; read-only."""
         return self._consumed.get(identity, _NOTHING)
 
-    def current_usage(self) -> _CurrentUsage:
-        """Return a faster form of these three methods, which is valid until the next change."""
-        return _CurrentUsage(self._exclusive.__contains__, self._held.__contains__, self.consumed)
+    def counters_used(self, scope: "CounterScope") -> int:
+        """Return the packed consumption of a scope's counters."""
+        return self._counters_used.get(scope.first, 0)
+
+    def usage_key(self, view: "View") -> Hashable:
+        """Return everything that the allocator reads of the usage of a view's devices, by position."""
+        if (entry := view.cache.get("usage")) is None:
+            entry = view.cache["usage"] = (
+                [device.identity for device in view.devices],
+                [device.identity for device in view.devices if device.shared],
+                list({device.slice.scope: None for device in view.devices if device.demand.guards}),
+            )
+        identities, shared, scopes = entry
+        return (
+            bytes(map(self._exclusive.__contains__, identities)),
+            bytes(map(self._held.__contains__, shared)),
+            *map(self.counters_used, scopes),
+            *[(*used, *map(Fraction.as_integer_ratio, used.values())) for used in map(self.consumed, shared)],
+        )
 
     # -- details --
 
@@ -267,6 +285,10 @@ class ClaimState:
             counts[identity] = counts.get(identity, 0) + sign
             if not counts[identity]:
                 del counts[identity]
+        if self._held.get(identity, 0) == max(sign, 0):  # it has its first holder, or lost its last
+            for scope in inventory.scopes_of_pool.get(pool, ()):
+                change = sign * scope.packed.get(identity, 0)
+                self._counters_used[scope.first] = self.counters_used(scope) + change
         if shared:
             before = self._consumed.get(identity, _NOTHING)
             after = self._consumed[identity] = dict(before)

@@ -32,6 +32,7 @@ from ..cycle.preemption import (
 )
 from ..cycle.reprieve_order import protected, violating
 from ..cycle.runtime import framework_for
+from ..definitions.names import BUILT_IN
 from ..index.affinity import PodTerms
 from ..rules.composites import Composite
 from ..rules.groups import Group
@@ -117,13 +118,24 @@ def find_victims(
     removed = [j for unit in run.units for j in unit.pods]
     violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     are_members_local = all(is_local(cluster, i) for i in assignment)
+    # A dry run frees no device, so pods on other nodes do not matter to the members' claims either.
+    only_own_nodes_matter = (
+        not are_members_local
+        and state.quotas is None
+        and all(map(BUILT_IN.issuperset, cluster.profile(info.pods[0]).points.values()))
+        and all(is_local(cluster, i, ignoring_claims=True) for i in assignment)
+        and _all_pass(variant, run.trial, assignment)
+    )
 
     def may_stay(unit: VictimUnit) -> bool:
         if any(_is_in_other_domain(cluster, state, info.group, j, assignment) for j in unit.pods):
             return False
         # If all filters are node-local, only the members on the unit's nodes need another check.
         nodes = {int(state.node_of[j]) for j in unit.pods}
-        only_same_node = are_members_local and all(pods[j].terms == PodTerms() for j in unit.pods)
+        has_no_terms = all(pods[j].terms == PodTerms() for j in unit.pods)
+        if only_own_nodes_matter and has_no_terms and nodes.isdisjoint(assignment.values()):
+            return True
+        only_same_node = are_members_local and has_no_terms
         members = {i: n for i, n in assignment.items() if n in nodes or not only_same_node}
         return _all_pass(variant, run.trial, members)
 
@@ -197,11 +209,12 @@ class ClusterDryRun:
         return tuple(j for k in self._removed for j in self.units[k].pods if self.trial.node_of[j] < 0)
 
 
-def is_local(cluster: "Cluster", i: int) -> bool:
+def is_local(cluster: "Cluster", i: int, *, ignoring_claims: bool = False) -> bool:
     """Whether the filters for pod i depend only on the pods of its own node."""
     spec = cluster.pods[i].pod.spec
     has_affinity = cluster.pods[i].terms != PodTerms()
-    return not (hard_constraints(cluster, i) or spec.volumes or spec.resource_claims or has_affinity)
+    has_claims = spec.resource_claims and not ignoring_claims
+    return not (hard_constraints(cluster, i) or spec.volumes or has_claims or has_affinity)
 
 
 def _all_pass(variant: WorkloadCycleVariant, trial: "State", members: Assignment) -> bool:

@@ -147,10 +147,19 @@ class DeviceReader(TemplateReader):
         for name, value in dict.items(raw):
             attribute = self._attributes.get(key := (name, _exact_text(value).decode()))
             if attribute is None:
-                device = self._valid_device({"name": "any", "attributes": {name: value}}, per_device=False)
-                attribute = self._attributes[key] = compact(device.attributes[name])
+                attribute = self._attributes[key] = self._attribute(name, value)
             parsed[name] = attribute
         return parsed
+
+    def _attribute(self, name: str, raw: Any) -> api.DeviceAttribute:
+        # The rules for a string, such as a UUID, depend only on its size.
+        is_string = type(raw) is dict and len(raw) == 1 and type(raw.get("string")) is str
+        key = name, len(raw["string"].encode()) if is_string else None
+        if is_string and key in self._attributes:
+            return copy_with(self._attributes[key], string_value=raw["string"])
+        device = self._valid_device({"name": "any", "attributes": {name: raw}}, per_device=False)
+        self._attributes[key] = compact(device.attributes[name])
+        return self._attributes[key]
 
     def _valid_device(self, raw: Any, per_device: bool) -> api.Device:
         device = self._parse(api.Device, raw)

@@ -83,14 +83,17 @@ def _sliced(content: bytes, start: int, end: int) -> LazyItems | None:
     if opening is None:
         return None
     indent, inner_indent, key = opening.groups()
+    item_start = b"{" + inner_indent + key
     # Python's json.dumps puts a space before every item but the first.
-    boundary = re.compile(rb"\},%b\{%b" % (re.escape(indent) or b" ?", re.escape(inner_indent + key)))
+    separators = (b"}," + indent,) if indent else (b"},", b"}, ")
     slices = []
     number = 0
     length = _SLICE
     while True:
-        match = boundary.search(content, start + length, end)
-        stop = end if match is None else match.start() + 1
+        position = content.find(item_start, start + length, end)
+        while position >= 0 and not content.endswith(separators, start + length, position):
+            position = content.find(item_start, position + 1, end)
+        stop = end if position < 0 else content.rfind(b",", start, position)
         # Parse at the same depth as in the file, because nesting is limited.
         parsed = _parsed(b"[[%b]]" % content[start:stop])
         if parsed is not None:

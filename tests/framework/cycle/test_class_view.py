@@ -65,7 +65,11 @@ def cached_result(cluster_index, state, i, within=None):
     feasible_in_view = None
     if cycle.brief:
         assert not len(cycle.feasible)
-        feasible_in_view = framework.feasible_nodes(framework.class_view(state, i), state, i, within).tolist()
+        view, nodes = framework.view_with_devices(state, i, within) or (
+            framework.class_view(state, i),
+            within,
+        )
+        feasible_in_view = framework.feasible_nodes(view, state, i, nodes).tolist()
     fill_in_details(framework, state, cycle)
     assert not cycle.brief
     feasible = cycle.feasible.tolist()

@@ -170,13 +170,13 @@ def test_allocation_is_cached_until_its_pools_change(monkeypatch):
     from kubestow.framework.dra import allocation_cache
 
     allocator_calls = []
-    original = allocation_cache.allocate
+    original = allocation_cache.AllocationCache.run_allocator
 
     def recording_allocate(*args):
-        allocator_calls.append(args[0].node)
+        allocator_calls.append(args[-1])
         return original(*args)
 
-    monkeypatch.setattr(allocation_cache, "allocate", recording_allocate)
+    monkeypatch.setattr(allocation_cache.AllocationCache, "run_allocator", recording_allocate)
     nodes = [node(f"n{k}") for k in range(10)]
     slices = [slice_on(f"n{k}", gpu("g0"), gpu("g1")) for k in range(10)]
     pods = [pod_with_claims(f"p{k}", f"c{k}") for k in range(20)]
@@ -189,6 +189,26 @@ def test_allocation_is_cached_until_its_pools_change(monkeypatch):
         state.place(i, n, framework.reserve(state, i, n))
     assert len(state.claims.allocations) == 20
     assert len(allocator_calls) == 10 + 19
+
+
+def test_nodes_in_equal_states_share_one_search_and_get_their_own_devices(monkeypatch):
+    from kubestow.framework.dra import allocation_cache
+
+    searches, original = [], allocation_cache.allocate
+    monkeypatch.setattr(allocation_cache, "allocate", lambda *args: searches.append(1) or original(*args))
+    roots = {"a": (0, 1, 1), "b": (0, 1, 1), "c": (0, 1, 0)}
+    slices = [
+        slice_on(name, *(gpu(f"g{k}", root=root, uuid=f"{name}{k}") for k, root in enumerate(values)))
+        for name, values in roots.items()
+    ]
+    pair = claim("c", request("r", count=2), match="root")
+    cluster_index = build_cluster(
+        cluster(*map(node, roots), device_class(), *slices, pod_with_claims("p", "c"), pair)
+    )
+    state, framework = State.initial(cluster_index), framework_for(cluster_index, 0)
+    results = [result for n in range(3) for result in framework.reserve(state, 0, n)["default/c"].results]
+    assert [each.id.pool + each.id.device for each in results] == ["ag1", "ag2", "bg1", "bg2", "cg0", "cg2"]
+    assert len(searches) == 2
 
 
 def test_allocation_cache_distinguishes_states():

@@ -41,6 +41,9 @@ class FakeUsage:
     def is_held(self, identity):
         return identity in self.exclusive or identity in self.amounts
 
+    def counters_used(self, scope):
+        return sum(amount for identity, amount in scope.packed.items() if self.is_held(identity))
+
     def consumed(self, identity):
         amount = self.amounts.get(identity)
         return {} if amount is None else {f"{DRIVER}/mem": Fraction(amount)}
