@@ -298,6 +298,7 @@ def _compare_schedulers(
         given=None if placements is None else _read_placements(snapshot, placements),
         diagnose=pending_causes,
         without_violations=True,
+        with_variants=options.methods is None,
         **progress_arguments(progress),
     )
     plans = {

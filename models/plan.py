@@ -395,6 +395,22 @@ class RunningPods(PlanModel):
     greedy: int
 
 
+class GreedyVariant(PlanModel):
+    """The tier values of greedy with one change; for `scoring`, NodeResourcesFit's strategy and resources."""
+
+    change: Literal["scoring", "ties", "order"]
+    strategy: str | None = None
+    resources: tuple[str, ...] = ()
+    values: dict[str, int] = {}
+    admissible: bool = True
+
+
+class GreedyVariants(PlanModel):
+    """The other runs of greedy that ended within their share of the limit."""
+
+    runs: tuple[GreedyVariant, ...]
+
+
 class Comparison(DocumentModel):
     """The document of `kubestow compare`.
 
@@ -410,8 +426,9 @@ class Comparison(DocumentModel):
     without_evictions: WithoutEvictions | None = None
     given: Plan | None = None
     hindsight: Hindsight | None = None
+    greedy_variants: GreedyVariants | None = None
 
-    omitted_if_empty = ("running", "without_evictions", "given", "hindsight")
+    omitted_if_empty = ("running", "without_evictions", "given", "hindsight", "greedy_variants")
 
 
 PodChange = Literal["starts", "waits", "moves", "evicted", "spared"]

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .plans.outcome import Outcome, SolvedRound
     from .predictions import Prediction
-    from .round_run import Explainer
+    from .round_run import Explainer, Proposer
 
 __all__ = ["SolveOptions", "solve", "solve_both", "solve_greedy"]
 
@@ -150,17 +150,22 @@ def solve_both_rounds(
     like: Cluster | None = None,
     follow_up: Callable[[Cluster], Prediction | None] | None = None,
     explain: Callable[[SolvedRound, SolvedRound], tuple[Plan, Plan]] | None = None,
+    propose: Proposer | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
     """Solve a round as `solve_both` does, also returning the cluster and the final states.
 
     `explain` adds the caller's results to both plans. The note about a late run includes its time.
+    `propose` runs before the search, and the answer is at least as good as its plan.
     """
     with RoundRun(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
         if task := round_.start_greedy(needs_plan=True):
-            optimal, greedy = with_unmet(round_.optimal(progress, known)), round_.greedy_from(task)
+            optimal, greedy = (
+                with_unmet(round_.optimal(progress, known, propose=propose)),
+                round_.greedy_from(task),
+            )
         else:
             greedy = with_unmet(round_.greedy())
-            optimal = with_unmet(round_.optimal(progress, known))
+            optimal = with_unmet(round_.optimal(progress, known, propose=propose))
         if explain is not None:
             round_.end_processes()
             optimal_plan, greedy_plan = explain(optimal, greedy)

@@ -59,6 +59,8 @@ if TYPE_CHECKING:
     from .search.result import RoundResult
 
 Explainer: TypeAlias = "Callable[[SolvedRound, Deadline], Plan]"
+Proposer: TypeAlias = "Callable[[Cluster, GreedyResult | None, Deadline], Outcome | None]"
+"""Returns an admissible plan, given greedy's result if that is ready, and the end of the time limit."""
 
 
 def with_unmet(solved: SolvedRound) -> SolvedRound:
@@ -91,6 +93,8 @@ WAITING_PHASE: Final = "waiting for greedy"
 
 # With at least this many pending pods, greedy is slow enough that it runs beside the search.
 _LATE_BASELINE_PODS: Final = 1_000
+# With fewer, a proposed plan only replaces a worse result, so that it does not decide among optimal plans.
+_WARM_START_PODS: Final = 50
 # The time limit of a search for which no time is left; a limit must be positive.
 _INSTANT: Final = 1e-6
 
@@ -226,11 +230,17 @@ class RoundRun:
         progress: ProgressCallback | None,
         known: Outcome | None = None,
         explain: Explainer | None = None,
+        propose: Proposer | None = None,
     ) -> SolvedRound:
         """Search, take the better of the best admissible plan and greedy's outcome, replay and explain it."""
         with collecting_errors() as errors:
+            proposal = self._proposal(propose) if propose else None
+            if proposal and len(self._cluster.pending) >= _WARM_START_PODS:
+                known = min(known, proposal, key=self._costs) if known else proposal
             with self._time.charging(SEARCH_STAGE), self._time.under_work_limit():
                 result = self._search(progress, known)
+            if proposal and self._costs(proposal) < result.valuation.costs:
+                result = self._with_plan(result, proposal)
             if not self.baseline.is_running or result.interrupted:
                 solved = self._finished(self._with_greedy(result) or result, explain)
             else:
@@ -240,6 +250,18 @@ class RoundRun:
             solved = replace(solved, baseline=(greedy, tuple(tier.value for tier in value.tiers)))
         notes = class_notes(self._cluster, is_slow=not all(tier.proven for tier in solved.plan.tiers))
         return self._timed(_with_notes(solved, (*errors, *notes)), self._time.start)
+
+    def _proposal(self, propose: Proposer) -> Outcome | None:
+        try:
+            with containing_errors():
+                greedy = None if self.baseline.is_running else self._greedy()
+                return propose(self._cluster, greedy, self._time.end)
+        except KeyboardInterrupt:
+            self._interrupted = True
+        return None
+
+    def _costs(self, outcome: Outcome) -> tuple[int, ...]:
+        return evaluate_outcome(self._cluster, outcome, self._time.options.prefer).costs
 
     def with_overrun_note(self, solved: SolvedRound) -> SolvedRound:
         """If the run is late, add a note to its plan. Call this last, so that the times are complete."""
@@ -311,8 +333,6 @@ class RoundRun:
         A search that started from greedy's plan keeps its own in a tie. Any other does not, since greedy's
         nodes suit the pods' soft constraints.
         """
-        from .search.result import result_without_search
-
         if result.interrupted and self.baseline.is_running:
             raise KeyboardInterrupt
         outcome, value, _ = self._greedy()
@@ -321,6 +341,11 @@ class RoundRun:
             return replace(result, best=outcome, valuation=value) if is_better else None
         if self._late_baseline is None or value.costs > result.valuation.costs:
             return None
+        return self._with_plan(result, outcome)
+
+    def _with_plan(self, result: RoundResult, outcome: Outcome) -> RoundResult:
+        from .search.result import result_without_search
+
         plan = result_without_search(self._cluster, outcome, self._time.options.prefer)
         return replace(result, best=plan.best, valuation=plan.valuation)
 
@@ -348,10 +373,7 @@ class RoundRun:
         if is_late:  # the first turn takes long enough to need a phase
             self._listener("searching for a first plan")
         candidate = Outcome() if is_late else self._greedy().outcome
-        if known is not None and (
-            is_late
-            or evaluate_outcome(cluster, known, self._time.options.prefer).costs < self._greedy().value.costs
-        ):
+        if known is not None and (is_late or self._costs(known) < self._greedy().value.costs):
             candidate = known
         try:
             from .decomposition.search import search_round

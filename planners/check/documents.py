@@ -156,6 +156,8 @@ def check_comparison(snapshot: Snapshot, comparison: Comparison) -> list[Finding
         findings += _check_plan_without_evictions(snapshot, comparison, comparison.without_evictions)
     if comparison.given is not None:
         findings += check_plan(snapshot, comparison.given)
+    if comparison.greedy_variants is not None:
+        findings.append(Finding("the values of greedy's other runs", None, "not examined"))
     if comparison.hindsight is not None:
         findings.append(Finding("hindsight: its lists of pods and counts of nodes", None, "not examined"))
     return findings

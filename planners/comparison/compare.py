@@ -10,7 +10,16 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...framework.planning.measures.running_pods import running_pods
-from ...models.plan import ComparedPod, ComparedTier, Comparison, Plan, ReliantPod, Tier, WithoutEvictions
+from ...models.plan import (
+    ComparedPod,
+    ComparedTier,
+    Comparison,
+    GreedyVariants,
+    Plan,
+    ReliantPod,
+    Tier,
+    WithoutEvictions,
+)
 from ...models.progress import ignore_progress
 from ...models.tiers import importance, kind_of
 from ...solver.api import SolveOptions, solve, solve_both_rounds
@@ -18,6 +27,7 @@ from ...solver.deadline import NEVER, Deadline
 from ..harm.extra_rights import with_extra_rights
 from ..harm.notes import harm_notes
 from .given import score_given
+from .greedy_variants import VariantRuns
 from .sparing import sparing_prediction
 from .without_violations import with_alternative
 
@@ -41,6 +51,7 @@ def compare(
     waited: float = 0.0,
     without_evictions: bool = False,
     without_violations: bool = False,
+    with_variants: bool = False,
     given: Placements | Plan | None = None,
     diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None = None,
 ) -> Comparison:
@@ -55,6 +66,8 @@ def compare(
         in the same way, with its own time limit.
     without_violations : bool
         Whether to add the best outcome without PDB violations, if the optimum has any.
+    with_variants : bool
+        Whether to try greedy with other settings, ties and orders, and to offer those plans to the search.
     given : Placements or Plan, optional
         A third scheduler's result. The search starts from it if it beats greedy.
     diagnose : callable, optional
@@ -66,6 +79,7 @@ def compare(
     # `follow_up` tells the search how much time to leave for the alternative without violations.
     follow_up = sparing_prediction if without_violations else None
 
+    variants = VariantRuns(options) if with_variants else None
     harm: list[str] = []
 
     def explain(best: SolvedRound, baseline: SolvedRound) -> tuple[Plan, Plan]:
@@ -89,10 +103,14 @@ def compare(
         known=start_outcome,
         follow_up=follow_up,
         explain=explain,
+        propose=variants.best_plan if variants else None,
     )
     optimal, greedy = best.plan, baseline.plan
     running = running_pods(best.cluster, optimal, greedy)
     comparison = compared(optimal, greedy).model_copy(update={"running": running, "notes": tuple(harm)})
+    if variants and comparison.first_difference and not optimal.stats.interrupted:
+        runs = GreedyVariants(runs=tuple(variants.finished))
+        comparison = comparison.model_copy(update={"greedy_variants": runs})
     if given_round:
         comparison = comparison.model_copy(update={"given": given_round.plan})
     if not without_evictions or optimal.stats.interrupted:

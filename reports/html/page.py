@@ -22,7 +22,7 @@ from ... import __version__
 from ...models.extensions import differing_rules
 from ...models.results.execution import MoveAnswer
 from ..changes.execution import to_apply
-from ..rounds.comparison import running_totals
+from ..rounds.comparison import running_totals, variant_lines
 from ..rounds.conditions import condition_text
 from ..rounds.exposure import drawback_lines
 from ..simulation import outcome_rows
@@ -110,6 +110,7 @@ def round_page(
         "headlines": headlines(rounds),
         "conclusion": conclusion(rounds),
         "running": running_totals(rounds.comparison) if rounds.comparison else [],
+        "variants": variant_lines(rounds.comparison) if rounds.comparison else [],
         "drawbacks": drawback_lines(rounds.comparison) if rounds.comparison else [],
         "tables": [*running_tables(rounds), *cause_tables(plans, source or source_of(rounds.instance))],
         "tiers": tier_rows(rounds),

@@ -22,6 +22,7 @@ from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
 from .conditions import greedy_label
 from .exposure import drawback_lines, exposure_section
+from .greedy_variants import variant_line
 from .plan import describe_limits, summary, verdict, without_violations_lines
 from .rights import n_relying, rights_lines
 
@@ -46,6 +47,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         parts.append(Text(f"  eviction limits: {describe_limits(optimal.limits)}"))
     parts += [
         *(Text(f"  {line}") for line in running_totals(comparison)),
+        *map(Text, variant_lines(comparison)),
         *view.filter_note,
         *(Text(line, style="bold") for line in findings[1:]),
         *(Text(line, no_wrap=True, overflow="ignore") for line in move_advice(comparison, view.source)),
@@ -76,6 +78,12 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         *_pods(comparison, view),
         *_without_evictions(comparison, view),
     )
+
+
+def variant_lines(comparison: Comparison) -> list[str]:
+    """Return a line on whether a setting or luck would do as well, if the optimum is ahead."""
+    tier, variants = _deciding_tier(comparison), comparison.greedy_variants
+    return [variant_line(comparison, variants.runs, tier)] if tier and variants else []
 
 
 def running_totals(comparison: Comparison) -> list[str]:

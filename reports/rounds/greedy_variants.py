@@ -1,0 +1,47 @@
+"""Say in one line whether a setting or luck would let greedy match the optimal plan."""
+
+from typing import Final
+
+from ...models.plan import ComparedTier, Comparison, GreedyVariant
+from ..terminal.text import count
+
+_CHANGES: Final = {"ties": "other ties between nodes", "order": "another order within a priority"}
+
+
+def variant_line(comparison: Comparison, runs: tuple[GreedyVariant, ...], deciding: ComparedTier) -> str:
+    """Judge greedy's other runs by the tiers down to the one in the headline."""
+    if not runs:
+        return "Whether a setting or luck would do as well is untested; raise the limit."
+    tiers = comparison.tiers[: comparison.tiers.index(deciding) + 1]
+
+    def costs(values: dict[str, int]) -> list[int]:
+        return [values.get(t.name, t.greedy) * (-1 if t.sense == "max" else 1) for t in tiers]
+
+    optimal = costs({tier.name: tier.optimal for tier in tiers})
+    matching = [run for run in runs if costs(run.values) <= optimal]
+    if setting := next((run for run in matching if run.change == "scoring"), None):
+        return f"A setting does as well {_extent(comparison, [setting])}: {_change(setting)}."
+    if matching:
+        changes = dict.fromkeys(run.change for run in matching)
+        tried = count(sum(run.change in changes for run in runs), "run")
+        causes = " or ".join(_CHANGES[change] for change in changes)
+        return f"Luck does as well {_extent(comparison, matching)}: {len(matching)} of {tried} with {causes}."
+    best = min(runs, key=lambda run: costs(run.values))
+    *others, last = dict.fromkeys(run.change for run in runs)
+    tried = f"{count(len(runs), 'run')} with other {', '.join(others)}{' or ' if others else ''}{last}"
+    if costs(best.values) >= costs({}):
+        return f"Greedy does no better in {tried}."
+    reached = f"{best.values.get(deciding.name, deciding.greedy)} against {deciding.optimal}"
+    return f"Greedy stays behind in {tried}: at best {reached}, with {_change(best)}."
+
+
+def _extent(comparison: Comparison, runs: list[GreedyVariant]) -> str:
+    is_equal = all(run.values.get(tier.name) == tier.optimal for run in runs for tier in comparison.tiers)
+    return "in every tier" if is_equal else "in the deciding tier"
+
+
+def _change(run: GreedyVariant) -> str:
+    if run.change != "scoring":
+        return _CHANGES[run.change]
+    resources = "" if run.resources == ("cpu", "memory") else f" over {', '.join(run.resources)}"
+    return f"NodeResourcesFit's scoringStrategy {run.strategy}{resources}"
