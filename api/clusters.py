@@ -67,6 +67,7 @@ class Cluster(Shown):
     @cached_property
     def _input_notes(self) -> tuple[str, ...]:
         from ..framework.rules.hierarchy import overlooked_parents
+        from ..instances.notes.capacity_names import capacity_name_notes
         from ..instances.notes.missing_kinds import missing_kinds
         from ..instances.notes.unmodelled import gap_notes, ignored_kinds, unmodelled
 
@@ -78,6 +79,7 @@ class Cluster(Shown):
             *snapshot.notes,
             *unmodelled(snapshot),
             *missing_kinds(snapshot),
+            *capacity_name_notes(snapshot),
             *overlooked_parents(snapshot),
             *detected,
         )

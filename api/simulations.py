@@ -165,6 +165,7 @@ def _notes_of(scenario: Scenario) -> list[str]:
         *missing,
         *disabled_plugin_notes(snapshot),
         *filter(None, [snapshot.release_note]),
+        *_leak_notes(snapshot),
     ]
 
 
@@ -216,3 +217,16 @@ def _schedulers(scheduler: object) -> dict[str, str | Decide]:
 
 def _decide(source: str, schedule: Callable[[Snapshot], object], snapshot: Snapshot) -> Placements | Plan:
     return returned_placements(snapshot, source, attributed(source, schedule)(snapshot))
+
+
+def _leak_notes(snapshot: Snapshot) -> list[str]:
+    """Warn if greedy reproduces a counter leak that the scenario's claims can cause."""
+    from ..framework.definitions.releases import release_of
+    from ..models.kubernetes.upstream_bugs import COUNTER_LEAK, BugInput, bug_notes
+
+    if not release_of(snapshot.kube_version).allocator_leaks_counters:
+        return []
+    claims = [item.spec.devices for item in snapshot.resource_claims]
+    claims += [item.spec.spec.devices for item in snapshot.resource_claim_templates]
+    given = BugInput(snapshot.resource_slices, snapshot.device_taint_rules, claims)
+    return bug_notes(snapshot.kube_version, given, [COUNTER_LEAK])

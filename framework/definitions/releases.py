@@ -233,7 +233,7 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         oversized_unresolvable=False,
         gates=dict.fromkeys(_ON, True) | dict.fromkeys(_OFF_IN_1_33, False),
     ),
-    KubeVersion.V1_34: _V1_34,
+    KubeVersion.V1_34: replace(_V1_34, untolerated_taint=_V1_36.untolerated_taint),
     KubeVersion.V1_35: replace(
         _V1_34,
         version=KubeVersion.V1_35,
@@ -265,9 +265,10 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
 """All supported minor releases, oldest first, each at its newest patch."""
 
 _EARLY_PATCHES: Final[Mapping[KubeVersion, Release]] = {
+    KubeVersion.V1_34: _V1_34,  # kubernetes/kubernetes#135023
     KubeVersion.V1_36: replace(_V1_36, allocator_leaks_counters=True),  # kubernetes/kubernetes#140663
 }
-"""The rules of the patches before `CURRENT_SINCE_PATCH`."""
+"""The rules of the patches before `CURRENT_SINCE_PATCH`. `FeatureGates.known_to` has those of 1.33."""
 
 
 def release_of(version: KubeVersion) -> Release:

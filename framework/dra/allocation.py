@@ -7,7 +7,7 @@ Source: k8s.io/dynamic-resource-allocation/structured (createNodeSelector).
 
 import uuid
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from fractions import Fraction
 from functools import lru_cache
@@ -44,6 +44,8 @@ class DeviceResult:
         The share ID if the device allows multiple allocations; empty if it is allocated exclusively.
     consumed : tuple of (str, Fraction)
         The amount consumed of each of the device's capacities, by full name.
+    published : tuple of str
+        The capacities' names as the device spells them, which a document must keep.
     """
 
     request: str
@@ -51,6 +53,7 @@ class DeviceResult:
     admin: bool = False
     share: str = ""
     consumed: tuple[tuple[str, Fraction], ...] = ()
+    published: tuple[str, ...] = field(default=(), compare=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,7 +103,8 @@ def _document(result: DeviceResult) -> dict[str, Any]:
     if result.consumed:
         prefix = f"{result.id.driver}/"
         written["consumedCapacity"] = {
-            name.removeprefix(prefix): format_quantity(amount) for name, amount in result.consumed
+            name if name in result.published else name.removeprefix(prefix): format_quantity(amount)
+            for name, amount in result.consumed
         }
     return written
 
@@ -114,7 +118,9 @@ def _read_result(item: api.DeviceRequestAllocationResult) -> DeviceResult:
     driver, amounts = item.driver, item.consumed_capacity
     consumed = [(qualified(name, driver), amount) for name, amount in amounts.items()] if amounts else ()
     id_ = DeviceId(driver, item.pool, item.device)
-    return DeviceResult(item.request, id_, item.admin_access, item.share_id or "", tuple(consumed))
+    return DeviceResult(
+        item.request, id_, item.admin_access, item.share_id or "", tuple(consumed), tuple(amounts)
+    )
 
 
 def allocation_from_picks(claim: str, picks: Iterable[Pick], node: str) -> Allocation:
@@ -139,6 +145,7 @@ def allocation_from_picks(claim: str, picks: Iterable[Pick], node: str) -> Alloc
             if pick.consumed is None
             else str(uuid.uuid5(_SHARE_ID_NAMESPACE, f"{claim} {k} {pick.device.id}")),
             consumed=tuple((pick.consumed or {}).items()),
+            published=tuple(pick.device.spec.capacity) if pick.consumed else (),
         )
         for k, pick in enumerate(picks)
     )
@@ -168,6 +175,7 @@ def allocation_from_document(
                 (qualified(name, item["driver"]), parse_quantity(amount))
                 for name, amount in item.get("consumedCapacity", {}).items()
             ),
+            published=tuple(item.get("consumedCapacity", ())),
         )
         for item in document
     )

@@ -168,6 +168,11 @@ class AllocationCache:
             if len(self._by_usage) >= _MAX_STATES:
                 self._by_usage.clear()
             picks = allocate(view, specs, claims, counters, self._options)
+            if self._options.leaks_counters and not self._inventory.has_leak_mattered:
+                exact = self.without_counter_leak.run_allocator(claims, view.node)
+                self._inventory.has_leak_mattered = exact.verdict == TIMEOUT or list(
+                    map(list, exact.picks)
+                ) != (picks or [])
             self._by_usage[key] = (
                 None
                 if picks is None

@@ -74,7 +74,7 @@ def consumption(device: api.Device, driver: str, requested: Mapping[str, Fractio
     """
     available = capacities(device, driver)
     by_full_name = {qualified(name, driver): amount for name, amount in requested.items()}
-    if not by_full_name.keys() <= available.keys():
+    if not requested.keys() <= device.capacity.keys():  # upstream compares the names as they are spelled
         return None
     amounts: Amounts = {}
     for name, capacity in available.items():

@@ -20,9 +20,8 @@ def has_capacities(request: AnyRequest, published: PublishedDevice) -> bool:
     """Whether a device has the capacities that a request needs, ignoring other consumers."""
     if request.capacity is None:
         return True
-    capacities = _capacities(published)
     for name, amount in request.capacity.requests.items():
-        capacity = capacities.get(_qualified_name(published.driver, name))
+        capacity = published.device.capacity.get(name)  # the spelling must match
         if capacity is None or amount > capacity.value:
             return False
     return True

@@ -53,6 +53,8 @@ class Inventory:
         Pool number by identity; at least `n_pools` for a pool that only an allocation names.
     scopes_of_pool : dict
         By pool number, the scopes whose counters some device consumes.
+    has_leak_mattered : bool
+        Whether the counter leak has changed a result of the allocator so far (`AllocationCache`).
     error : str
         Why pools cannot be determined (an unparsable node selector); empty otherwise.
     """
@@ -69,6 +71,7 @@ class Inventory:
         self.contents: list[Device] = []
         self.scopes_of_pool: dict[int, list[CounterScope]] = {}
         self.error = ""
+        self.has_leak_mattered = False
         self._pool_numbers: dict[PoolId, int] = {}
         self._content_numbers: dict[Any, int] = {}
         self._capacity_classes: dict[Any, int] = {}

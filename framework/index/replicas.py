@@ -5,12 +5,13 @@ from typing import Final
 
 from ...models.kubernetes.pod import Pod, PodSpec
 
-_SPEC: Final = itemgetter(*(name for name in PodSpec.model_fields if name not in ("node_name", "volumes")))
+_INDIVIDUAL: Final = ("node_name", "volumes", "resource_claims")
+_SPEC: Final = itemgetter(*(name for name in PodSpec.model_fields if name not in _INDIVIDUAL))
 _METADATA: Final = itemgetter("namespace", "labels", "owner_references", "deletion_timestamp")
 
 
 class Replicas:
-    """Finds pods with equal namespaces, labels, owners, deletion times and specs, except nodes and volumes.
+    """Finds pods with equal namespaces, labels, owners, deletion times and specs, except `_INDIVIDUAL`.
 
     Only pods that share their containers and labels in memory are compared, as the loader's replicas do.
     """
@@ -22,7 +23,7 @@ class Replicas:
         """Return the index of an earlier replica that is likewise pending or bound, or else `index`."""
         spec, metadata = pod.spec.__dict__, pod.metadata.__dict__
         key = id(spec["containers"]), id(metadata["labels"] or None), not spec["node_name"]
-        values = _METADATA(metadata), _SPEC(spec)
+        values = _METADATA(metadata), _SPEC(spec), len(spec["resource_claims"])
         entry = self._first.get(key)
         if entry is None or entry[1] != values:
             entry = self._first[key] = index, values

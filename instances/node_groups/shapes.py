@@ -100,8 +100,9 @@ def _devices(snapshot: Snapshot) -> dict[str, list[str]]:
         *(item.spec for item in snapshot.resource_claims),
         *(item.spec.spec for item in snapshot.resource_claim_templates),
     )
-    requests = " ".join({spec.model_dump_json() for spec in specs})
+    requests = " ".join({spec.model_dump_json() for spec in {id(spec): spec for spec in specs}.values()})
     is_read: dict[str, bool] = {}
+    texts: dict[tuple[object, ...], str] = {}  # equal devices share their parts in memory
     for spec in (item.spec for item in snapshot.resource_slices):
         if not spec.node_name:
             continue
@@ -110,8 +111,12 @@ def _devices(snapshot: Snapshot) -> dict[str, list[str]]:
             for name in device.attributes.keys() - is_read.keys():
                 is_read[name] = name.rpartition("/")[2] in requests
             attributes = {name: value for name, value in sorted(device.attributes.items()) if is_read[name]}
-            unnamed = device.model_copy(update={"name": "", "attributes": attributes})
-            by_node[spec.node_name].append(spec.driver + unnamed.model_dump_json())
+            others = vars(device) | {"name": None, "attributes": None}
+            key = spec.driver, *attributes, *map(id, attributes.values()), *map(id, others.values())
+            if key not in texts:
+                unnamed = device.model_copy(update={"name": "", "attributes": attributes})
+                texts[key] = spec.driver + unnamed.model_dump_json()
+            by_node[spec.node_name].append(texts[key])
     return by_node
 
 

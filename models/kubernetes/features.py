@@ -107,7 +107,7 @@ class FeatureGates:
     on: frozenset[str] = frozenset()
     """The gates of `OPT_IN_SINCE` that were set to true."""
     ignores_sidecar_ports: bool = field(default=False, compare=False)
-    """Whether the scheduler overlooks the host ports of sidecars, as 1.33.4 does; `known_to` sets it."""
+    """Whether the scheduler overlooks the host ports of sidecars, as before 1.33.6; `known_to` sets it."""
 
     @property
     def counts_sidecar_ports(self) -> bool:
@@ -133,7 +133,7 @@ class FeatureGates:
             unmodelled=self.unmodelled,
             resize_by_sums=version >= KubeVersion.V1_37,
             on=self.on,
-            ignores_sidecar_ports=version < KubeVersion.V1_34,
+            ignores_sidecar_ports=KubeVersion.V1_33 < version < KubeVersion.V1_34,  # its early patches
         )
 
     @classmethod

@@ -1,5 +1,6 @@
 """Paths into raw objects: dotted lists of fields, with `|` between alternatives."""
 
+from functools import lru_cache
 from typing import Any
 
 
@@ -7,11 +8,16 @@ class PathError(ValueError):
     """A field has the wrong type; the arguments are its path and the message."""
 
 
+@lru_cache(maxsize=1024)
+def _split(paths: str) -> tuple[tuple[str, ...], ...]:
+    return tuple(tuple(filter(None, path.split("."))) for path in paths.split("|"))
+
+
 def value_at(raw: Any, paths: str) -> Any:
     """Return the value at the first path that has one, or None."""
-    for path in paths.split("|"):
+    for names in _split(paths):
         value = raw
-        for name in filter(None, path.split(".")):
+        for name in names:
             value = value.get(name) if isinstance(value, dict) else None
         if value is not None:
             return value

@@ -12,7 +12,7 @@ from ..notes import Unmodelled
 
 _VERSION = re.compile(r"v?(\d+\.\d+)(\.\d+([-+][\w.+-]+)?)?", re.ASCII)
 
-CURRENT_SINCE_PATCH: Final = {"1.36": 3}
+CURRENT_SINCE_PATCH: Final = {"1.33": 6, "1.34": 2, "1.36": 3}
 """By minor release, the first patch that is modelled like the newest. In other releases, all patches are."""
 
 

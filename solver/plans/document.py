@@ -14,6 +14,7 @@ from ...framework.runs.diagnosis import Diagnosis, diagnose
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes
 from ...framework.state.state import State
 from ...models.conditions import conditions_of
+from ...models.kubernetes.upstream_bugs import COUNTER_LEAK
 from ...models.memory import collection_paused
 from ...models.plan import (
     Binding,
@@ -74,6 +75,7 @@ def build_plan(
     end = end_state(cluster, outcome)
     violating = {e.pod for e in evictions if e.violates}
     unbound_in_input = (*cluster.pending, *cluster.gated, *cluster.untried)
+    names_leak = scheduler == "greedy" and outcome.has_leak_mattered
     plan = Plan(
         conditions=conditions_of(
             cluster.snapshot,
@@ -117,6 +119,7 @@ def build_plan(
         limits=limits_of(cluster),
         weight_by=cluster.snapshot.weight_by,
         stats=stats,
+        notes=(COUNTER_LEAK.note(cluster.release.version),) if names_leak else (),
     )
     return with_bounds(plan, valuation, bounds or {})
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
+from ...framework.dra.index import device_index
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
 from ...models.progress import ProgressListener, ignore_progress
@@ -39,6 +40,7 @@ def greedy_outcome(
         victims={victim: preemptor for victim, _, preemptor in run.victims},
         waiting=dict(run.state.nominated),
         allocations=new_allocations(State.initial(cluster), run.state),
+        has_leak_mattered=(index := device_index(cluster)) is not None and index.inventory.has_leak_mattered,
     )
     valuation = evaluate_outcome(cluster, outcome, prefer, end=run.state)
     admissible = valuation.within_limits and not any(True for _ in inadmissible(cluster, outcome.moves))

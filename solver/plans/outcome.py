@@ -40,6 +40,8 @@ class Outcome:
     has_roles : bool
         Whether `nominations` and the preemptors are known. Deriving them takes a pass through the filters, so
         the search leaves it to `with_roles`.
+    has_leak_mattered : bool
+        Whether the counter leak of its release hid an allocation from greedy.
     """
 
     moves: tuple[Move, ...] = ()
@@ -50,6 +52,7 @@ class Outcome:
     admissible: bool = True
     waiting: Mapping[int, int] = field(default_factory=dict)
     has_roles: bool = True
+    has_leak_mattered: bool = field(default=False, compare=False)
 
     @classmethod
     def without_roles(cls, moves: Sequence[Move], allocations: Mapping[str, Allocation]) -> Outcome:

@@ -13,18 +13,19 @@ from typing import TYPE_CHECKING, Final
 
 import orjson
 
+from ...models.kubernetes.upstream_bugs import BugInput, bug_notes
 from ...models.output_file import write_file
 from ..process_group import ProgramFailure
 from . import stand_ins
 from .binary import LEASE_NAMESPACE, connected, environment_for, max_backoff_seconds, profile_names
 from .manifests import Skipped
-from .queue_state import queue_state
+from .queue_state import built_version, queue_state
 from .round_objects import Entry
 from .run import Run, was_tried
 from .servers import START_UP_SECONDS, on_free_port
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Collection
     from contextlib import ExitStack
 
     from ..process_group import Child
@@ -120,6 +121,25 @@ class BinaryRun(Run):
     def _reason(self, pod: Manifest) -> str:
         name = pod["spec"]["schedulerName"]
         return super()._reason(pod) if name in self._profiles else f"the scheduler has no profile {name}"
+
+    def _bug_notes(self, pending: Collection[str]) -> list[str]:
+        snapshot = self._snapshot
+        keys = {
+            f"{pod.namespace}/{name}"
+            for pod in snapshot.pods
+            if pod.key in pending
+            for entries in (pod.spec.resource_claims, pod.status.resource_claim_statuses)
+            for name in (entry.resource_claim_name for entry in entries)
+        }
+        claims = [claim.spec.devices for claim in snapshot.resource_claims if claim.key in keys]
+        is_nominated = any(pod["status"].get("nominatedNodeName") for pod in self._unbound())
+        has_pending_preemptor = is_nominated and self._n_ended > 0
+        if not (claims or has_pending_preemptor):
+            return []
+        # A scheduler with its own version numbers is usually built for the server's release.
+        version = built_version(self._metrics) or self._store.api.call("GET", "/version")["gitVersion"]
+        given = BugInput(snapshot.resource_slices, snapshot.device_taint_rules, claims, has_pending_preemptor)
+        return bug_notes(version, given)
 
     def schedule(self, timeout: float) -> float:
         """See `Run`."""

@@ -17,6 +17,7 @@ _SAMPLE: Final = re.compile(
     re.MULTILINE,
 )
 _ATTEMPTS: Final = re.compile(rb"^scheduler_schedule_attempts_total\{.*\} (\S+)$", re.MULTILINE)
+_VERSION: Final = re.compile(rb'^kubernetes_build_info\{.*git_version="(v1\.[3-9]\d\.\d+)', re.MULTILINE)
 
 
 class QueueState(NamedTuple):
@@ -59,3 +60,12 @@ def queue_state(client: Client) -> QueueState | None:
         added=counts["assignedpodadd"],
         deleted=counts["assignedpoddelete"],
     )
+
+
+def built_version(client: Client) -> str:
+    """Return the Kubernetes version that a scheduler reports; empty if it has none, or does not answer."""
+    try:
+        match = _VERSION.search(client.send("GET", "/metrics")[1])
+    except ProgramFailure:
+        return ""
+    return match[1].decode() if match else ""

@@ -12,7 +12,7 @@ from . import stand_ins
 from .stand_ins import key_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Collection, Iterator
     from contextlib import ExitStack
 
     from ...models.snapshot import Snapshot
@@ -85,6 +85,10 @@ class Run(ABC):
         """Return the signs that a process has failed, although the scheduler's command has not."""
         return [f"its log reports a crash: {line}"] if (line := self._group.crash_line()) else []
 
+    def _bug_notes(self, pending: Collection[str]) -> list[str]:
+        """Return the scheduler's known bugs that may have left some pods pending."""
+        return []
+
     def placements(self, source: str) -> Placements:
         """Return the decisions. The bindings are in the order in which the server stored them."""
         pods = sorted(self._pods, key=lambda pod: int(pod["metadata"]["resourceVersion"]))
@@ -101,6 +105,7 @@ class Run(ABC):
         by_kind = {identity[:2]: note for identity, note in reversed(self._store.notes.items())}
         notes = [*self._objects.notes, *sorted(by_kind.values())]
         notes += [evidence] if self._group.crash_line() else []
+        notes += self._bug_notes(reasons.keys())
         return Placements(
             source,
             nodes,

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 from ...models.kubernetes.annotations import BIND_COMPLETED, SELECTED_NODE
+from .client import Refused
 from .round_objects import Entry
 
 if TYPE_CHECKING:
@@ -41,7 +43,7 @@ def leaving_pods(snapshot: Snapshot, pods: Sequence[Manifest]) -> list[Manifest]
 
 
 def end_victims(store: Store, snapshot: Snapshot, victims: Sequence[Manifest]) -> None:
-    """Charge victims to their PodDisruptionBudgets, and remove them."""
+    """Charge victims to their PodDisruptionBudgets, remove them, and release their ResourceClaims."""
     keys = set(map(key_of, victims))
     running = [
         pod for pod in snapshot.pods if pod.key in keys and pod.spec.node_name and not pod.is_terminating
@@ -61,6 +63,27 @@ def end_victims(store: Store, snapshot: Snapshot, victims: Sequence[Manifest]) -
             )
     for pod in victims:
         store.delete(pod)
+    if any(
+        pod["spec"].get("resourceClaims") or "extendedResourceClaimStatus" in pod["status"] for pod in victims
+    ):
+        uids = {pod["metadata"]["uid"] for pod in victims}
+        for claim in store.objects("resource.k8s.io/v1", "ResourceClaim"):
+            _release_claim(store, claim, uids)
+
+
+def _release_claim(store: Store, claim: Manifest, uids: set[str]) -> None:
+    """Drop deleted pods' reservations, and with the last the allocation, as the claim controller does."""
+    users = claim["status"].get("reservedFor", [])
+    remaining = [user for user in users if user["uid"] not in uids]
+    if remaining == users:
+        return
+    path, status = store.path_of(claim), {**claim["status"], "reservedFor": remaining} if remaining else {}
+    try:
+        store.api.call("PUT", f"{path}/status", {**claim, "status": status})
+    except Refused as error:
+        if error.status != HTTPStatus.CONFLICT:
+            raise
+        _release_claim(store, store.api.call("GET", path), uids)  # the scheduler has reserved it meanwhile
 
 
 def bind_volumes(store: Store) -> None:

@@ -15,7 +15,7 @@ from click.testing import CliRunner
 from support.control_plane.client import poll_until
 from support.control_plane.servers import programs_of
 from support.docs.walkthroughs import BLOCK, NEEDS_SERVERS, run_shell, shell_environment
-from support.paths import ROOT
+from support.paths import DATA, ROOT
 
 import kubestow as ks
 from kubestow.cli import main
@@ -242,3 +242,14 @@ def test_walkthrough_has_the_documented_verdicts(tmp_path):
     snapshot = ks.load(case).snapshot
     assert len(snapshot.nodes) <= 4
     assert len(snapshot.pods) <= 10
+
+
+def test_victims_device_goes_to_a_pending_pod():
+    plan = plan_of(ks.load(DATA / "control-plane" / "victim-with-gpu.json"))
+    assert set(plan.placed()) == {"default/gateway", "default/llm"}
+
+
+def test_share_that_a_known_bug_refuses_gets_a_note():
+    command = "kube-scheduler --feature-gates=DRAConsumableCapacity=true"
+    result = ks.compare(DATA / "control-plane" / "two-shares.json", scheduler=command, work_limit=1).to_dict()
+    assert ("#133705" in str(result["notes"])) == (len(result["given"]["bindings"]) == 1)

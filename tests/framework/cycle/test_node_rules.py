@@ -48,7 +48,7 @@ def test_pods_that_fail_on_the_same_nodes_for_different_taints_get_their_own_rea
     tainted = node("n").taint("first").taint("second")
     tolerant = with_spec(tolerations=[{"key": "first", "operator": "Exists"}])
     snapshot = cluster(tainted, pod("a"), tolerant(pod("b")), pod("c").req(cpu="2"))
-    index = build_cluster(replace(snapshot, kube_version=KubeVersion("1.34")))
+    index = build_cluster(replace(snapshot, kube_version=KubeVersion("1.34.1")))
     state = State.initial(index)
     a, b, c = (framework_for(index, i).filter_all(state, i) for i in range(3))
     assert a.static is c.static

@@ -285,7 +285,7 @@ def test_request_policy_determines_consumed_capacity(policy, requested, consumed
 
 
 def test_claims_share_a_device_until_it_is_full():
-    requested = [claim(f"c{k}", request("r", capacity={f"{DRIVER}/mem": "15"})) for k in range(3)]
+    requested = [claim(f"c{k}", request("r", capacity={"mem": "15"})) for k in range(3)]
     pods = [pod_with_claims(f"p{k}", f"c{k}") for k in range(3)]
     cycles = run_pass(node("a"), device_class(), slice_on("a", shared()), *pods, *requested)
     assert [cycles[f"p{k}"]["result"] for k in range(3)] == ["bound", "bound", "unschedulable"]

@@ -70,7 +70,7 @@ def test_sidecar_port_is_ignored_without_gate():
     assert PodProbe(node("a"), holder, pod("p").host_port(80), gates="SidecarContainers=false").rejected == {}
 
 
-@pytest.mark.parametrize("release, n_placed", [("1.33", 2), ("1.34", 1)])
+@pytest.mark.parametrize("release, n_placed", [("1.33.5", 2), ("1.33", 1), ("1.34", 1)])
 def test_host_ports_of_sidecars_count_from_1_34(release, n_placed):
     sidecar = {"name": "proxy", "restartPolicy": "Always", "ports": [{"containerPort": 80, "hostPort": 80}]}
     spec = {"initContainers": [sidecar], "containers": [{"name": "main"}]}

@@ -88,7 +88,7 @@ def test_lt_and_gt_tolerations_compare_numbers(operator, value, tolerated):
         == UNTOLERATED
     )
     text = "UAU TaintToleration: node(s) had untolerated taint {age: 7}"
-    assert PodProbe(NUMERIC_TAINT_NODE, p, release="1.34").rejected == {"a": text}
+    assert PodProbe(NUMERIC_TAINT_NODE, p, release="1.34.1").rejected == {"a": text}
 
 
 def test_comparison_tolerations_apply_to_soft_taints():
@@ -112,7 +112,7 @@ def test_1_34_names_the_taint(taints, text):
     tainted = node("a")
     for key, value in taints:
         tainted = tainted.taint(key, value, effect="PreferNoSchedule" if key == "soft" else "NoSchedule")
-    probe = PodProbe(tainted, pod("p").tolerate("tolerated"), release="1.34")
+    probe = PodProbe(tainted, pod("p").tolerate("tolerated"), release="1.34.1")
     assert probe.rejected == {"a": f"UAU TaintToleration: node(s) had untolerated taint {{{text}}}"}
 
 

@@ -29,7 +29,7 @@ def test_every_cycle_matches_real_scheduler(version, path):
 
 
 @pytest.mark.parametrize(
-    "version, number, families", [("1.34", 72, "abcdefghi"), ("1.36.2", 50, "abcdefghiklmnp")]
+    "version, number, families", [("1.34.1", 72, "abcdefghi"), ("1.36.2", 50, "abcdefghiklmnp")]
 )
 def test_the_samples_are_complete(version, number, families):
     paths = traces(version)

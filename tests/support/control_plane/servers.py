@@ -4,6 +4,7 @@ import json
 import os
 from contextlib import contextmanager
 
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.studies.control_plane import servers
 from support.control_plane.client import Client
 from support.control_plane.kubelet import Kubelet
@@ -30,7 +31,7 @@ class ControlPlane(servers.ControlPlane):
     """
 
     def __init__(self, version=VERSION, scheduler_config=None, flags=None):
-        self.release, self._bin = version.rpartition(".")[0], programs_of(version)
+        self.release, self._bin = KubeVersion.parse(version).value, programs_of(version)
         self._own_flags = {
             "kube-apiserver": ADMISSION_POLICIES if self.release >= "1.34" else (),
             **(flags or {}),
