@@ -12,7 +12,7 @@ from kubestow.encoders.terms import Terms
 from .registry import BenchSpec, Column, register
 
 
-def measure(nodes: int, seconds: float) -> dict[str, Any]:
+def measure(nodes: int, seconds: float, traits: str) -> dict[str, Any]:
     random = Random(1)
     sizes = [random.choice([16, 32, 64]) for _ in range(nodes)]
     cluster = ks.cluster(
@@ -36,7 +36,7 @@ def measure(nodes: int, seconds: float) -> dict[str, Any]:
                 terms.extend(ctx.placed([cls], [node]), int(cls.request[0]) // 100 * rate)
         return terms
 
-    with ks.tier("carbon", "min", carbon, encode):
+    with ks.tier("carbon", "min", carbon, encode, traits=(lambda pod: ()) if traits == "yes" else None):
         tier = ks.compare(cluster, time_limit=seconds).comparison.tiers[-1]
     gap = tier.optimal / tier.bound - 1 if tier.bound else float("nan")
     return {"greedy": tier.greedy, "value": tier.optimal, "gap": gap}
@@ -46,13 +46,19 @@ OWN_TIERS = register(
     BenchSpec(
         name="own-tiers",
         title="A linear custom tier",
-        description="Each node has its own carbon rate per CPU, and gets eight pending pods of 80 sizes.",
-        cases=({"nodes": 200, "seconds": 20.0}, {"nodes": 1000, "seconds": 60.0}),
-        quick_cases=({"nodes": 10, "seconds": 0.3},),
+        description="Each node has its own carbon rate per CPU, and gets eight pending pods of 80 sizes. "
+        "Without `traits`, the encoder first runs for every pod and node.",
+        cases=(
+            {"nodes": 200, "seconds": 20.0, "traits": "no"},
+            {"nodes": 1000, "seconds": 60.0, "traits": "no"},
+            {"nodes": 1000, "seconds": 60.0, "traits": "yes"},
+        ),
+        quick_cases=({"nodes": 10, "seconds": 0.3, "traits": "no"},),
         measure=measure,
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("limit, s", "{seconds:g}"),
+            Column("traits", "{traits}"),
             Column("greedy", "{greedy:,}"),
             Column("optimal", "{value:,}"),
             Column("gap to the bound", "{gap:.2%}"),

@@ -13,7 +13,7 @@ from functools import cache, partial, wraps
 from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, ItemsView, Iterator, ValuesView
 
 T = TypeVar("T")
 
@@ -54,6 +54,14 @@ class ScopedDict(UserDict[str, T]):
     @data.setter
     def data(self, entries: dict[str, T]) -> None:
         self._permanent = entries
+
+    def items(self) -> ItemsView[str, T]:
+        """Return the entries, without merging them again for each."""
+        return self.data.items()
+
+    def values(self) -> ValuesView[T]:
+        """Return the values likewise."""
+        return self.data.values()
 
     def including(self, name: str, entry: T) -> AbstractContextManager[None]:
         """Add an entry for the duration of a block."""
