@@ -46,8 +46,7 @@ OWN_TIERS = register(
     BenchSpec(
         name="own-tiers",
         title="A linear custom tier",
-        description="Each node has its own carbon rate per CPU, and gets eight pending pods of 80 sizes. "
-        "Without `traits`, the encoder first runs for every pod and node.",
+        description="Each node has its own carbon rate per CPU, and gets eight pending pods of 80 sizes.",
         cases=(
             {"nodes": 200, "seconds": 20.0, "traits": "no"},
             {"nodes": 1000, "seconds": 60.0, "traits": "no"},
