@@ -7,7 +7,7 @@ of beyond[g,k], the number of domains after the first:
     a member is newly placed in d  ->  taken[g,k,d]
     g gains a member, and a running member in d is not evicted  ->  taken[g,k,d]
 
-All nodes without the label form one domain.
+All nodes without the label form one domain. If beyond[g,k] > 0, the tier also has `Group.split_cost`.
 `framework.planning.measures.group_preferences.preferred_topology_excess` measures the same for a finished
 plan.
 """
@@ -71,7 +71,12 @@ def _extra_domains(ctx: Context, group: Group, key: str) -> Terms:
     upper = max(len(occupied.variables) - 1, 0)
     extra = ctx.model.new_int_var(0, upper, f"beyond[{group.key},{key}]")
     ctx.model.add(extra >= occupied.expression() - 1)
-    return Terms().add(extra, upper)
+    cost = Terms().add(extra, upper)
+    if upper and (weight := group.split_cost(key)):
+        is_split = ctx.model.new_bool_var(f"split[{group.key},{key}]")
+        ctx.model.add(extra <= upper * is_split)
+        cost.add(is_split, 1, weight)
+    return cost
 
 
 FAMILY = Family(name, applies, encode)

@@ -20,6 +20,7 @@ from .lifecycle.daemons import belongs_to_node
 from .lifecycle.missing_claims import CLAIMS_NOT_CREATED, pods_awaiting_claims
 from .lifecycle.os_doubts import OsDoubts
 from .lifecycle.volume_doubts import VolumeDoubts
+from .managed_jobs import SkippedNodes
 from .notes import Unmodelled
 from .plan_model import VerdictCondition
 
@@ -33,12 +34,16 @@ if TYPE_CHECKING:
 
 
 def conditions_of(
-    snapshot: Snapshot, verdicts: Iterable[tuple[Pod, bool | None]], victims: Iterable[Pod] = ()
+    snapshot: Snapshot,
+    verdicts: Iterable[tuple[Pod, bool | None]],
+    victims: Iterable[Pod] = (),
+    nodes: Mapping[str, str] | None = None,
 ) -> tuple[VerdictCondition, ...]:
     """Return the unmodelled causes that could overturn some verdicts, each with its pods.
 
     A verdict is a pod and whether it is placed, or None if the result has both outcomes for it. The
-    unmodelled rules of `victims` count too, because they might forbid the eviction.
+    unmodelled rules of `victims` count too, because they might forbid the eviction. `nodes` has the node of
+    each placed pod, if that is known.
     """
     by_scheduler = _caveats_by_scheduler(snapshot)
     gated_peers = peers_of_gated_members(snapshot)
@@ -50,6 +55,7 @@ def conditions_of(
     pods_by_cause |= {cause: {} for cause in general if isinstance(cause, Unmodelled) and cause.about_cluster}
     storage_gaps = [Caveat(gap.cause) for gap in open_gaps(snapshot, "storage")]
     volume_doubts, os_doubts = VolumeDoubts(snapshot), OsDoubts(snapshot)
+    skipped_nodes = SkippedNodes(snapshot)
     unplaced = []
     for pod, placed in verdicts:
         if not placed:
@@ -66,6 +72,8 @@ def conditions_of(
         if pod.spec.volumes:
             caveats += (Caveat(doubt, "placed") for doubt in volume_doubts.of(pod))
         if pod.spec.os and (doubt := os_doubts.of(pod)):
+            caveats.append(Caveat(doubt, "placed"))
+        if placed is not False and (doubt := skipped_nodes.cause(pod, nodes.get(pod.key) if nodes else None)):
             caveats.append(Caveat(doubt, "placed"))
         actual_verdict = "placed" if placed else "pending"
         for cause, affected_verdict in caveats:

@@ -266,6 +266,7 @@ class Plan(DocumentModel):
     `limits` is omitted if evictions were unlimited. Only a comparison's plans have `unmet_soft_constraints`.
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`.
+    Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.
     """
 
     instance: str
@@ -292,8 +293,10 @@ class Plan(DocumentModel):
     unmet_soft_constraints: UnmetSoftConstraints | None = None
     exposure: Exposure | None = None
     preconditions: tuple[NodePrecondition, ...] = ()
+    other_systems: tuple[str, ...] = ()
 
     omitted_if_empty = (
+        "other_systems",
         "limits",
         "weight_by",
         "certificates",

@@ -50,6 +50,7 @@ from .kubernetes.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from .managed_jobs import ManagedJob
 from .quota_tree import Quota
 
 
@@ -121,6 +122,8 @@ class Snapshot:
         By key, the real name of a pod that has a temporary one, such as a replacement beside its predecessor.
     imposed_rules : mapping
         By a pod's key, the rules in its spec that come from another system, such as Kueue.
+    managed_jobs : mapping
+        By a pod's key, its job in the system that admits or places it, such as Kueue.
     documents : Documents or None
         Its source, if that is a set of files.
     """
@@ -150,6 +153,7 @@ class Snapshot:
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)
     real_names: Mapping[str, str] = field(default_factory=dict, compare=False, kw_only=True)
     imposed_rules: Mapping[str, tuple[ImposedRule, ...]] = field(default_factory=dict, compare=False)
+    managed_jobs: Mapping[str, ManagedJob] = field(default_factory=dict, compare=False)
     documents: Documents | None = field(default=None, compare=False, repr=False)
 
     nodes: tuple[Node, ...] = ()

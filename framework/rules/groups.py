@@ -17,7 +17,7 @@ Sources: KEP-4671, KEP-5832, KEP-5732, KEP-5710, KEP-6012; kube-scheduler plugin
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal, NamedTuple
 
 from ...models.kubernetes.scheduling import GroupSpec, PodGroupSpec, TopologyConstraint
@@ -92,6 +92,8 @@ class Group:
     parent : str
         Name of the CompositePodGroup that the group is a child of; empty for none, and if the scheduler
         does not support such parents.
+    has_nested_preferences : bool
+        Whether `preferred_keys` are the levels of one hierarchy, from the top down.
     """
 
     index: int
@@ -115,6 +117,16 @@ class Group:
     priority: int | None
     cycle: WorkloadCycle
     parent: str
+    has_nested_preferences: bool = field(default=False, kw_only=True)
+
+    def split_cost(self, key: str) -> int:
+        """Return the further cost of spanning several domains of a preferred key.
+
+        Above the lowest of nested levels, it exceeds any number of extra domains. The group then prefers the
+        lowest level at which one domain holds it, as in Kueue, Volcano and KAI.
+        """
+        is_outer = self.has_nested_preferences and key != self.preferred_keys[-1]
+        return len(self.members) * len(self.preferred_keys) if is_outer else 0
 
     @property
     def quorum(self) -> int:
@@ -247,6 +259,7 @@ class _GroupBuilder:
             desired_count=desired_count,
             topology_keys=_keys(topology, "Required"),
             preferred_keys=_keys(topology, "Preferred"),
+            has_nested_preferences=bool(spec.translated_from),
             waiting_reason=waiting_reason,
             enqueued=pre_enqueue is None,
             evicted_whole=evicted_whole,

@@ -168,6 +168,7 @@ _ROLES: Final = {
     "TopologyRequest": "required=key preferred=key podSetGroupName=name podSetSliceRequiredTopology=key",
     "PodSet": "name=name",
     "PodSetStatus": "name=name flavors=flavors resourceUsage=amounts",
+    "PodSetRequest": "name=name resources=amounts",
     "KueueAdmission": "clusterQueue=name",
     "TopologyAssignment": "levels=key",
     "AssignedDomain": "values=value",

@@ -12,7 +12,7 @@ from pydantic import BaseModel
 
 from ...models.ecosystem.platform_tables import KUBERNETES, has_no_effect
 from ...models.kubernetes.config import ARGUMENTS, PluginConfig
-from ...models.kubernetes.kueue import DEFAULT_POD_SET, PodSet, PodSetStatus
+from ...models.kubernetes.kueue import DEFAULT_POD_SET, PodSet, PodSetRequest, PodSetStatus
 from ...models.kubernetes.kueue_assignments import TopologyAssignment
 from ...models.kubernetes.pod import PodSpec
 from ...models.kubernetes.resource_api import Device, DeviceCapacity, ResourceClaim, ResourceClaimTemplate
@@ -104,7 +104,7 @@ def _normalised(model: type[BaseModel], raw: Mapping[str, Any]) -> Mapping[str, 
     if model is TopologyAssignment:  # expand names that are stored as prefix, root and suffix
         domains = [item.to_manifest() for item in TopologyAssignment.model_validate(raw).all_domains]
         return {"levels": raw.get("levels"), "domains": domains}
-    if model in (PodSet, PodSetStatus):  # they are matched by name, so state the default
+    if model in (PodSet, PodSetRequest, PodSetStatus):  # they are matched by name, so state the default
         return {"name": DEFAULT_POD_SET, **raw}
     if model is PodSpec and "queueing" in raw:  # kubestow's own field, full of names: drop it
         return {name: value for name, value in raw.items() if name != "queueing"}

@@ -4,6 +4,7 @@ This is one of the adapters that `translate` runs; `Translation` explains its me
 """
 
 from ...models.kubernetes.coscheduling import GROUP_LABEL, CoschedulingPodGroup
+from ...models.managed_jobs import ManagedJob
 from .gang import Gang
 from .translation import Translation
 
@@ -17,4 +18,5 @@ def translate(translation: Translation) -> None:
                 "the input lacks the gang's PodGroup; add podgroups.scheduling.x-k8s.io", pods, certain=False
             )
             continue
+        translation.manage(ManagedJob("Coscheduling", key), pods)
         translation.add("Coscheduling", Gang(group.name, group.spec.min_member, pods))

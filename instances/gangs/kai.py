@@ -24,6 +24,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod, PodTemplateSpec
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import owner_key
+from ...models.managed_jobs import ManagedJob
 from .gang import Gang
 from .kai_queues import KaiJob, translate_queues
 from .node_affinity import with_required_terms
@@ -55,6 +56,9 @@ def translate(translation: Translation) -> None:
             _restrict_to_pool(translation, group, pod, has_pools=has_pools)
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
         translation.add("KAI", gang)
+        translation.manage(
+            ManagedJob("KAI", group.key, required_labels=_level_labels(spec, topologies)), pods
+        )
         translation.record_waiting_reason(group, group.status.scheduling_conditions, pods)
         if pods:
             priority = priorities.get(spec.priority_class_name, max(pod.priority for pod in pods))
@@ -69,6 +73,14 @@ def translate(translation: Translation) -> None:
                 translation.note("KAI evicts nothing for a group within its preemptionDelay", job.pending)
             jobs.append(job)
     translate_queues(translation, jobs)
+
+
+def _level_labels(spec: kai.KaiGroupSpec, topologies: Mapping[str, TopologySpec]) -> tuple[str, ...]:
+    """Return all levels of the Topologies that a group names. KAI skips the nodes that lack one."""
+    names = dict.fromkeys(group.topology_constraint.topology for group in (spec, *spec.sub_groups))
+    return tuple(
+        level.node_label for name in names if name in topologies for level in topologies[name].levels
+    )
 
 
 def _is_within_preemption_delay(group: kai.KaiPodGroup, now: datetime) -> bool:

@@ -95,6 +95,13 @@ def _add_preemption(translation: Translation, jobs: list[KaiJob], queues: Mappin
         pods = [pod for job in preemptors for pod in job.pending]
         if victims.keys() - {queue}:
             translation.caveat("not modelled: KAI's reclaiming from other queues", pods, "pending")
+        # It moves preemptible pods of any priority, if that lets a preemptible group start.
+        movable = [job.pods[0] for job in victims.get(queue, ()) if job.priority >= preemptors[0].priority]
+        for job in preemptors if len(translation.snapshot.nodes) > 1 else ():
+            own = {pod.key for pod in job.pods}
+            if job.preemptible and any(pod.key not in own for pod in movable):
+                text = "not modelled: KAI's consolidation, which moves running pods"
+                translation.caveat(text, job.pending, "pending")
         if possible_victims and queue in elastic:
             translation.caveat("not modelled: KAI's preemption of a whole elastic gang", pods, "pending")
         if possible_victims and queue in queues and queues[queue].spec.preempt_min_runtime not in ("", "0s"):

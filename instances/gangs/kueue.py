@@ -131,7 +131,7 @@ class _Adapter:
             self._flavors.restrict(choice, pods)
             flavor_keys += choice.distinguishing_labels()
         gang.required = tuple(flavor_keys) + keys_of_level(request.required)
-        gang.preferred = keys_of_level(request.preferred)
+        gang.preferred = keys_of_level(request.preferred, is_preferred=True)
         layers = [(layer.size, keys_of_level(layer.topology)) for layer in request.layers if layer.size > 1]
         self._split_into_slices(gang, layers)
 

@@ -25,8 +25,10 @@ from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue, WorkloadPriorityClass
 from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
+from ...models.managed_jobs import ManagedJob
 from ...models.quota_tree import QuotaUsage, quota_name
-from .kueue_preemption import KueueJob, PreemptionCandidates
+from .kueue_exclusions import counts_other_resources, is_shown_to_count, uncounted_resources
+from .kueue_preemption import KueueJob, LaterVictims, PreemptionCandidates
 from .kueue_quotas import QueueTree, queue_title
 from .kueue_workloads import desired_pod_count
 from .queued_jobs import allow_preemption
@@ -40,6 +42,11 @@ if TYPE_CHECKING:
     from .translation import Translation
 
 _DEFAULT_PRIORITY_CLASS: Final = "default"
+_CONFIGURED_RESOURCES: Final = "not modelled: resources that Kueue's configuration excludes or transforms"
+_FAIR_SHARING: Final = "not modelled: Kueue's fair sharing"
+_LATER_RECLAIMING: Final = (
+    "not modelled: Kueue may reclaim more once other jobs of this round change who borrows"
+)
 _MAX_FLAVOR_COMBINATIONS: Final = 64
 """The most alternative requests of one Workload for which victims are sought."""
 
@@ -59,6 +66,7 @@ class _QueueEntry(NamedTuple):
     sets: Sequence[QueuedSet]
     queue: ClusterQueue
     job: KueueJob
+    managed: ManagedJob
 
 
 class KueueAdmission:
@@ -74,6 +82,7 @@ class KueueAdmission:
         self._release = installed_releases(translation.snapshot).get(KUEUE)
         self._namespaces = {item.name: item.metadata.labels for item in translation.snapshot.namespaces}
         self._nodes = {node.name: node.metadata.labels for node in translation.snapshot.nodes}
+        self._uncounted = uncounted_resources(translation.objects(kueue.KueueWorkload).values())
         self._admitted: list[_QueueEntry] = []
         self._pending: list[_QueueEntry] = []
 
@@ -84,7 +93,10 @@ class KueueAdmission:
         admitted = bool(workload.status.admission) or any(pod.spec.node_name for pod in pods)
         translation.record_waiting_reason(workload, workload.status.conditions, pods)
         queue = self._flavors.queue_of(workload)
-        if not admitted and (reason := self._ineligible(workload, queue, pods)):
+        checks = self._flavors.fit_check([choice for item in sets for choice in item.choices])
+        managed = ManagedJob("Kueue", workload.key, checks, is_admitted=admitted)
+        translation.manage(managed, pods)
+        if not (admitted and workload.spec.active) and (reason := self._ineligible(workload, queue, pods)):
             translation.keep_pending(reason, pods)
             return
         created = workload.metadata.creation_timestamp or translation.snapshot.now
@@ -95,12 +107,7 @@ class KueueAdmission:
             pods,
             created=created,
             reserved_at=next(times, None) or created,
-            uses_topology=any(
-                flavor.spec.topology_name
-                for item in sets
-                for choice in item.choices
-                for flavor in choice.flavors
-            ),
+            uses_topology=checks != "quota",
         )
         # The pods get the job's priority for ordering, but kube-scheduler preempts by their own priority.
         # With topology, Kueue admits a job only onto free capacity, so kube-scheduler evicts nothing for it.
@@ -109,7 +116,8 @@ class KueueAdmission:
             translation.set_queueing([pod], evicts_below=NO_PRIORITY if never_evicts else pod.priority)
         translation.set_priority(job.pending, job.priority)
         if queue and queue.spec.has_quotas:
-            (self._admitted if admitted else self._pending).append(_QueueEntry(workload, sets, queue, job))
+            entry = _QueueEntry(workload, sets, queue, job, managed)
+            (self._admitted if admitted else self._pending).append(entry)
             self._add_caveats(workload, queue, job)
         elif not admitted:
             translation.caveat("not modelled: Kueue's quota, as the input lacks the queue's", pods)
@@ -135,6 +143,8 @@ class KueueAdmission:
 
     def _ineligible(self, workload: kueue.KueueWorkload, queue: ClusterQueue | None, pods: list[Pod]) -> str:
         """Return why Kueue does not admit a Workload, or an empty string."""
+        if not workload.spec.active:
+            return "its Workload is deactivated (spec.active is false)"
         if gates := workload.metadata.annotations.get(kueue.GATED_BY):
             return f"its admission is gated by {gates} ({kueue.GATED_BY})"
         key = f"{workload.namespace}/{workload.spec.queue_name}"
@@ -151,16 +161,16 @@ class KueueAdmission:
         if not spec.has_quotas:
             return ""
         if missing := self._flavors.missing(queue):
-            return f"{title} is inactive, because ResourceFlavor {missing} does not exist"
+            return f"{title} is inactive, because {missing} does not exist"
         if not self._accepts_namespace(queue, workload.namespace, pods):
             return f"the namespaceSelector of {title} does not select {workload.namespace}"
         covered = {name for group in spec.resource_groups for name in group.covered_resources}
         uncovered = {name for pod in pods for name, amount in pod_requests(pod).items() if amount} - covered
+        uncovered -= self._uncounted
         if not uncovered:
             return ""
-        if not workload.status.conditions:  # Kueue has not judged it yet, and might ignore those resources
-            text = "not modelled: resources that Kueue's configuration excludes or transforms"
-            self._translation.caveat(text, pods, "pending")
+        if not any(is_shown_to_count(workload, name) for name in uncovered):
+            self._translation.caveat(_CONFIGURED_RESOURCES, pods, "pending")
         return f"{title} has no quota for {', '.join(sorted(uncovered))}"
 
     def _accepts_namespace(self, queue: ClusterQueue, namespace: str, pods: list[Pod]) -> bool:
@@ -188,7 +198,9 @@ class KueueAdmission:
         if spec.admission_checks or spec.admission_checks_strategy.admission_checks:
             caveat(f"not modelled: the admission checks of {job.queue}", job.pods, "placed")
         if self._tree.shares_fairly(job.queue):
-            caveat("not modelled: Kueue's fair sharing", job.pods)
+            caveat(_FAIR_SHARING, job.pods)
+        if counts_other_resources(workload, job.pods):
+            caveat(_CONFIGURED_RESOURCES, job.pods)
         with_claims = (
             pod for pod in job.pods if any(entry.name != SHARE_CLAIM for entry in pod.spec.resource_claims)
         )
@@ -286,6 +298,8 @@ class KueueAdmission:
             if not item.pods:
                 continue
             requests = _requests(item.pods[0])
+            if entry.workload.status.resource_requests:
+                requests = {name: n for name, n in requests.items() if name not in self._uncounted}
             charges = []
             for choice in item.choices:
                 pod_amounts: dict[str, Counter[str]] = {}  # by flavor, the quota that one pod would use
@@ -398,7 +412,9 @@ class KueueAdmission:
 
     def _allow_preemption(self) -> None:
         """Find the possible victims of each pending Workload, once for all equivalent Workloads."""
-        candidates = PreemptionCandidates([entry.job for entry in self._admitted], self._usage)
+        candidates = PreemptionCandidates(
+            [entry.job for entry in self._admitted], self._usage, [entry.job for entry in self._pending]
+        )
         equivalent: dict[Hashable, list[_QueueEntry]] = {}
         for entry in self._pending:
             job = entry.job
@@ -422,7 +438,33 @@ class KueueAdmission:
             if any(victim.queue != jobs[0].queue for victim in victims):
                 reclaiming.setdefault(jobs[0].queue, []).extend(jobs)
         self._warn_joint_reclaiming(reclaiming)
-        allow_preemption(self._translation, "Kueue", preemption_rules)
+        later = LaterVictims(candidates, {job for _, victims in preemption_rules for job in victims})
+        unmodelled = [
+            (jobs, self._unmodelled_victims(entries, later, victims))
+            for entries, (jobs, victims) in zip(equivalent.values(), preemption_rules, strict=True)
+        ]
+        allow_preemption(self._translation, "Kueue", preemption_rules, unmodelled)
+
+    def _unmodelled_victims(
+        self, entries: list[_QueueEntry], later: LaterVictims, modelled: list[KueueJob]
+    ) -> list[KueueJob]:
+        """Return the further victims that Kueue may take for equivalent Workloads, and add their caveat."""
+        job, policy = entries[0].job, entries[0].queue.spec.preemption
+        shares_fairly = self._tree.shares_fairly(job.queue)
+        possible = later.by_policy(job, policy) if shares_fairly else later.of(job, policy)
+        known = set(modelled)
+        victims = [victim for victim in possible if victim.running and victim not in known]
+        cause = "" if not victims else _FAIR_SHARING if shares_fairly else _LATER_RECLAIMING
+        # In a deeper tree, a queue that borrows from its own cohort may still reclaim from others.
+        within_nominal = (
+            policy.borrow_within_cohort.policy == "Never" and len(self._tree.path(job.queue)) <= 2
+        )
+        for entry in entries:
+            managed = replace(entry.managed, more_victims=cause, reclaims_within_nominal=within_nominal)
+            self._translation.manage(managed, entry.job.pods)
+            if cause == _LATER_RECLAIMING:
+                self._translation.caveat(cause, entry.job.pods, "pending")
+        return victims
 
     def _warn_joint_reclaiming(self, reclaiming: Mapping[str, list[KueueJob]]) -> None:
         """Add a caveat if a queue's Workloads that preempt in others together exceed its nominal quota."""

@@ -23,6 +23,7 @@ from ...models.kubernetes.node import Taint
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.queueing import NO_FLAVOR
 from ...models.kubernetes.requests import pod_requests
+from ...models.managed_jobs import FitCheck
 from ...models.node_matching import first_untolerated
 from .node_affinity import with_required_terms
 from .translation import Translation
@@ -87,11 +88,24 @@ class Flavors:
         return self._queues.get(local.spec.cluster_queue if local else "")
 
     def missing(self, queue: ClusterQueue) -> str:
-        """Return a queue's flavor that is not in the input; empty if all are, or if the input has none."""
+        """Return a queue's flavor or Topology that the input lacks, although it has others of that kind."""
         if not self._input_has_flavors:
             return ""
-        names = (item.name for group in queue.spec.resource_groups for item in group.flavors)
-        return next((name for name in names if name not in self._flavors), "")
+        for name in (item.name for group in queue.spec.resource_groups for item in group.flavors):
+            if name not in self._flavors:
+                return f"ResourceFlavor {name}"
+            topology = self._flavors[name].spec.topology_name
+            if topology and self._topologies and topology not in self._topologies:
+                return f"Topology {topology}"
+        return ""
+
+    def fit_check(self, choices: Sequence[FlavorChoice]) -> FitCheck:
+        """Return what Kueue checks before it admits pods with these flavors."""
+        names = {flavor.spec.topology_name for choice in choices for flavor in choice.flavors} - {""}
+        if not names:
+            return "quota"
+        topologies = (item for name, item in self._topologies.items() if name in names)
+        return "hosts" if all(item.labels_down_to(HOSTNAME) for item in topologies) else "domains"
 
     def overlap(self, one: kueue.ResourceFlavor, other: kueue.ResourceFlavor) -> bool:
         """Whether a node has the labels of two flavors."""
@@ -218,7 +232,7 @@ class Flavors:
         ]
 
     def label_keys_of_level(
-        self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str
+        self, choices: Sequence[FlavorChoice], pods: list[Pod], level: str, *, is_preferred: bool = False
     ) -> tuple[str, ...]:
         """Return the node labels of a level and of the levels above it: for "rack", say, block and rack.
 
@@ -227,7 +241,7 @@ class Flavors:
         """
         if not level:
             return ()
-        if level == HOSTNAME:  # unique without the levels above
+        if level == HOSTNAME and not is_preferred:  # it is unique, but a preference falls back to those above
             return (HOSTNAME,)
         flavor_topologies = {flavor.spec.topology_name for choice in choices for flavor in choice.flavors}
         names = flavor_topologies or self._topologies.keys()

@@ -6,7 +6,7 @@ the *nominal* quota is *borrowed*. A *request* maps quota names to amounts.
 
 Victims in the Workload's own queue depend only on the queue's policy. In other queues, Kueue takes candidates
 in a fixed order until their queue no longer borrows. Only those are returned, so that every subset of them is
-a legal set of victims.
+a legal set of victims. Kueue judges borrowing again after each admission; see `LaterVictims`.
 
 Source: kueue pkg/scheduler/preemption/classical.
 """
@@ -15,12 +15,14 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import dataclass, field
+from functools import cached_property, reduce
+from operator import or_
 from typing import TYPE_CHECKING
 
 from .queued_jobs import QueuedJob
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Collection, Sequence
     from datetime import datetime
 
     from ...models.kubernetes.kueue_queues import QueuePreemption
@@ -46,23 +48,35 @@ class KueueJob(QueuedJob):
     alternative_requests: list[Counter[str]] = field(default_factory=list)
     uses_topology: bool = False
 
+    @cached_property
+    def largest_request(self) -> Counter[str]:
+        """The most that any alternative requests of each quota."""
+        return reduce(or_, self.alternative_requests, Counter())
+
 
 class PreemptionCandidates:
-    """Finds victims among the admitted Workloads, indexed by the root of each quota they use."""
+    """Finds victims among the admitted Workloads, indexed by the root of each quota they use.
 
-    def __init__(self, admitted: Sequence[KueueJob], usage: QuotaUsage) -> None:
-        self._usage = usage
+    `peak` is the usage if all `pending` Workloads were admitted.
+    """
+
+    def __init__(
+        self, admitted: Sequence[KueueJob], usage: QuotaUsage, pending: Sequence[KueueJob] = ()
+    ) -> None:
+        self.usage, self.pending, self.peak = usage, pending, usage.copy()
+        for job in pending:
+            self.peak.charge(job.largest_request.items())
         self._users: dict[str, list[KueueJob]] = {}
         # Kueue preempts the lowest priority first, and then the most recently admitted.
         in_victim_order = sorted(admitted, key=lambda job: (job.priority, -job.reserved_at.timestamp()))
         self._order = {job: rank for rank, job in enumerate(in_victim_order)}
         for job in admitted:
             for name in job.usage:
-                self._users.setdefault(self._root(name), []).append(job)
+                self._users.setdefault(self.root(name), []).append(job)
 
-    def _root(self, name: str) -> str:
+    def root(self, name: str) -> str:
         """Return the root of a quota's tree; an unknown quota is its own root."""
-        return [name, *self._usage.path(name)][-1]
+        return [name, *self.usage.path(name)][-1]
 
     def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
         """Return the possible victims of a pending Workload."""
@@ -79,11 +93,7 @@ class PreemptionCandidates:
         """Return the possible victims if the Workload makes one of its alternative requests."""
         if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
             return []
-        contested_roots = self._contested_roots(job, request)
-        candidates = sorted(
-            {user for root in contested_roots for user in self._users.get(root, ())},
-            key=self._order.__getitem__,
-        )
+        candidates = self.users(self.contested_roots(job, request, at_peak=True))
         same_queue = [
             victim
             for victim in candidates
@@ -100,16 +110,26 @@ class PreemptionCandidates:
         )
         return [*same_queue, *other_queues]
 
-    def _contested_roots(self, job: KueueJob, request: Counter[str]) -> set[str]:
-        """Return the roots of the quota trees in which a Workload needs to preempt."""
-        exceeded = [name for name, amount in request.items() if self._usage.exceeded([(name, amount)])]
+    def users(self, roots: Collection[str]) -> list[KueueJob]:
+        """Return the admitted Workloads in some quota trees, in the order in which Kueue preempts them."""
+        users = {user for root in roots for user in self._users.get(root, ())}
+        return sorted(users, key=self._order.__getitem__)
+
+    def contested_roots(self, job: KueueJob, request: Counter[str], *, at_peak: bool = False) -> set[str]:
+        """Return the roots of the quota trees in which a Workload needs to preempt now, or may need to."""
+        exceeded = [name for name, amount in request.items() if self.usage.exceeded([(name, amount)])]
         if job.uses_topology and not exceeded:  # it has enough quota, but may need to free nodes
-            return set(map(self._root, request))
-        return set(map(self._root, exceeded))
+            return set(map(self.root, request))
+        if at_peak:  # which includes its own largest request
+            largest = job.largest_request
+            exceeded += [
+                name for name, n in request.items() if self.peak.exceeded([(name, n - largest[name])])
+            ]
+        return set(map(self.root, exceeded))
 
     def _fits_nominal_without(self, victims: list[KueueJob], request: Counter[str]) -> bool:
         """Whether a request fits its queue's nominal quota once some victims in that queue are gone."""
-        used, quotas = self._usage.usage, self._usage.quotas
+        used, quotas = self.usage.usage, self.usage.quotas
         freed = sum((victim.usage for victim in victims), Counter[str]())
         return all(used[name] - freed[name] + n <= quotas[name].nominal for name, n in request.items())
 
@@ -127,14 +147,16 @@ class PreemptionCandidates:
         The Workload may reclaim borrowed quota in three cases: it needs no more than its queue's nominal
         quota (`within_nominal`), it has hierarchical advantage, or `borrowWithinCohort` allows it.
         """
-        usage = self._usage
-        contested_roots = self._contested_roots(job, request)
-        advantaged = self._cohorts_with_advantage(request)
+        usage = self.usage
+        contested_roots = self.contested_roots(job, request) or self.contested_roots(
+            job, request, at_peak=True
+        )
+        advantaged = self.cohorts_with_advantage(request)
         job_ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
         without_victims = usage.copy()
         victims = []
         for victim in candidates:
-            contested_quotas = [name for name in victim.usage if self._root(name) in contested_roots]
+            contested_quotas = [name for name in victim.usage if self.root(name) in contested_roots]
             cohort = _cohort_borrowed_from(without_victims, contested_quotas, job_ancestors)
             if cohort is None:
                 continue
@@ -149,7 +171,7 @@ class PreemptionCandidates:
         It does if it fits now, if the queue may preempt while it borrows, or if it is within the queue's
         nominal quota. It also does if it fits the free nominal quota of a cohort other than the root.
         """
-        usage = self._usage
+        usage = self.usage
         if not usage.exceeded([(name, amount)]) or policy.borrow_within_cohort.policy != "Never":
             return True
         if amount <= usage.quotas[name].nominal:
@@ -159,7 +181,7 @@ class PreemptionCandidates:
 
     def _fits_by_level(self, request: Counter[str]) -> list[bool]:
         """Return, from the queue up, whether a request fits the nominal quota at each level."""
-        usage = self._usage
+        usage = self.usage
         levels = []
         for name, amount in request.items():
             fits = []
@@ -173,15 +195,71 @@ class PreemptionCandidates:
             levels.append(fits)
         return list(map(all, zip(*levels, strict=True)))
 
-    def _cohorts_with_advantage(self, request: Counter[str]) -> set[str]:
+    def cohorts_with_advantage(self, request: Counter[str]) -> set[str]:
         """Return the cohorts in which a request has Kueue's *hierarchical advantage*.
 
         These are the cohorts above the lowest level at which it fits the nominal quota. The request may
         reclaim quota that others borrow from them, even if its own queue has to borrow.
         """
         fits = self._fits_by_level(request)
-        path = [self._usage.quotas[step].owner for step in self._usage.path(next(iter(request)))]
+        path = [self.usage.quotas[step].owner for step in self.usage.path(next(iter(request)))]
         return set(path[fits.index(True) + 1 :]) if any(fits) else set()
+
+
+class LaterVictims:
+    """Finds a superset of the Workloads of other queues that Kueue reclaims in any order of the round's jobs.
+
+    A victim's queue may first admit more, and so begin to borrow. The preemptor's queue may first lose the
+    `evictable` Workloads, and so stop borrowing.
+    """
+
+    def __init__(self, candidates: PreemptionCandidates, evictable: Collection[KueueJob]) -> None:
+        self._candidates = candidates
+        lowest = candidates.usage.copy()
+        for job in evictable:
+            lowest.charge(job.usage.items(), times=-1)
+        self._at_lowest = PreemptionCandidates((), lowest)
+        self._demands: dict[str, Counter[int]] = {}  # by quota and priority
+        self._n_pending = Counter[str]()  # by root
+        for job in candidates.pending:
+            self._n_pending.update(set(map(candidates.root, job.largest_request)))
+            for name, amount in job.largest_request.items():
+                self._demands.setdefault(name, Counter())[job.priority] += amount
+
+    def by_policy(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
+        """Return the Workloads that the policies allow as victims, whoever borrows."""
+        if policy.reclaim_within_cohort == policy.within_cluster_queue == "Never":
+            return []
+        roots = self._candidates.contested_roots(job, job.largest_request, at_peak=True)
+        rules = {True: policy.within_cluster_queue, False: policy.reclaim_within_cohort}
+        return [v for v in self._candidates.users(roots) if _allows(rules[v.queue == job.queue], job, v)]
+
+    def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
+        """Return the victims of a pending Workload; none if no other can change the usage before it."""
+        candidates, quotas = self._candidates, self._candidates.usage.quotas
+        roots = candidates.contested_roots(job, job.largest_request, at_peak=True)
+        if policy.reclaim_within_cohort == "Never" or all(self._n_pending[root] < 2 for root in roots):
+            return []
+        ancestors = {
+            quotas[step].owner for name in job.largest_request for step in candidates.usage.path(name)
+        }
+        advantaged = set[str]().union(*map(self._at_lowest.cohorts_with_advantage, job.alternative_requests))
+        remaining = Counter(candidates.usage.usage)
+        victims = []
+        for victim in (each for each in self.by_policy(job, policy) if each.queue != job.queue):
+            names = [name for name in victim.usage if candidates.root(name) in roots]
+            if any(remaining[name] + self._outranking(name, victim) > quotas[name].nominal for name in names):
+                cohort = _cohort_borrowed_from(candidates.peak, names, ancestors)
+                if cohort and (cohort in advantaged or _preempts_while_borrowing(policy, job, victim)):
+                    victims.append(victim)
+            remaining.subtract(victim.usage)
+        return victims
+
+    def _outranking(self, name: str, victim: KueueJob) -> int:
+        """Return the pending demand for a quota that Kueue would not preempt before a victim."""
+        return sum(
+            n for priority, n in self._demands.get(name, Counter()).items() if priority > victim.priority
+        )
 
 
 def _cohort_borrowed_from(usage: QuotaUsage, victim_quotas: list[str], job_ancestors: set[str]) -> str | None:

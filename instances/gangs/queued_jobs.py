@@ -48,13 +48,25 @@ PreemptionRule = tuple["Sequence[QueuedJob]", "Sequence[QueuedJob]"]
 """Preemptors, and the jobs that each of them may preempt."""
 
 
-def allow_preemption(translation: Translation, system: str, rules: Iterable[PreemptionRule]) -> None:
+def allow_preemption(
+    translation: Translation,
+    system: str,
+    rules: Iterable[PreemptionRule],
+    unmodelled: Iterable[PreemptionRule] = (),
+) -> None:
     """Let pending jobs preempt running ones, on any node.
 
     The objective requires a victim's priority to be below its preemptor's. That need not hold when quota is
     reclaimed, so such a victim gets a priority just below that of its lowest preemptor.
+
+    The victims of `unmodelled` rules get a class that no pod preempts. A plan cannot evict them, but the
+    system's own result can then be replayed and scored.
     """
     rules = [(preemptors, victims) for preemptors, victims in rules if victims]
+    n_modelled, modelled = len(rules), {victim for _, victims in rules for victim in victims}
+    rules += [
+        (preemptors, [job for job in victims if job not in modelled]) for preemptors, victims in unmodelled
+    ]
     rules_by_victim: dict[QueuedJob, list[int]] = {}
     for rule_index, (_, victims) in enumerate(rules):
         for victim in victims:
@@ -69,7 +81,7 @@ def allow_preemption(translation: Translation, system: str, rules: Iterable[Pree
         translation.set_queueing(victim.running, victim_class=name, reserved=False)
         priority = min(victim.priority, *(lowest_preemptor[rule_index] - 1 for rule_index in rule_indices))
         translation.set_priority(victim.running, max(priority, NO_PRIORITY))
-    for rule_index, (preemptors, _) in enumerate(rules):
+    for rule_index, (preemptors, _) in enumerate(rules[:n_modelled]):
         names = tuple(name for rule_indices, name in class_by_rules.items() if rule_index in rule_indices)
         translation.set_queueing((pod for job in preemptors for pod in job.pending), preempts=names)
     if original_victim_priorities:

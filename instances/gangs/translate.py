@@ -37,9 +37,11 @@ def translated(snapshot: Snapshot, creating: Collection[KubeObject] | None = Non
     """
     if not _is_translated(snapshot):
         return _run_adapters(snapshot, creating)
-    # Kubestow wrote this snapshot, without its quotas and the rules' origins. Translate it again for those.
+    # Kubestow wrote this snapshot, without its quotas, jobs and rules' origins. Translate it again for those.
     again = retranslated(snapshot, creating=())
-    return replace(snapshot, quotas=again.quotas, imposed_rules=again.imposed_rules)
+    return replace(
+        snapshot, quotas=again.quotas, imposed_rules=again.imposed_rules, managed_jobs=again.managed_jobs
+    )
 
 
 def _run_adapters(snapshot: Snapshot, creating: Collection[KubeObject] | None) -> Snapshot:

@@ -41,6 +41,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 
     from ...models.imposed_rules import ImposedRule
+    from ...models.managed_jobs import ManagedJob
     from ...models.quota_tree import Quota
     from ...models.snapshot import Snapshot
 
@@ -130,6 +131,7 @@ class Translation:
         self._queueings: dict[Hashable, Queueing] = {}
         self._shared_ids = {id(UNQUEUED)}
         self._imposed: dict[str, tuple[ImposedRule, ...]] = {}
+        self._managed: dict[str, ManagedJob] = {}
         self._edited: dict[str, Pod] = {}
         self._groups: list[PodGroup | CompositePodGroup] = []
         self._group_keys = {item.key for item in (*snapshot.pod_groups, *snapshot.composite_pod_groups)}
@@ -175,7 +177,9 @@ class Translation:
         self, item: KubeObject, conditions: Iterable[Condition], pods: Iterable[Pod]
     ) -> None:
         """Record on a job's pending pods the reason for waiting that its status conditions give."""
-        if messages := [c.message for c in conditions if c.message and _shows_waiting(c)]:
+        # Until quota is reserved, Kueue's condition Admitted only says that there is no reservation.
+        ranked = sorted(conditions, key=lambda condition: condition.type == "QuotaReserved")
+        if messages := [c.message for c in ranked if c.message and _shows_waiting(c)]:
             status = f"{title(item)} reports: {' '.join(messages[-1].split())}"
             self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
 
@@ -264,6 +268,10 @@ class Translation:
         """Record the origin of rules that an adapter writes into a pod's spec."""
         if rules:
             self._imposed[pod.key] = self._imposed.get(pod.key, ()) + rules
+
+    def manage(self, job: ManagedJob, pods: Iterable[Pod]) -> None:
+        """Record the job by which another system admits or places some pods."""
+        self._managed |= {pod.key: job for pod in pods}
 
     def edit_at_admission(self, pod: Pod, **spec: object) -> None:
         """Edit a pod's spec as its gang system would at admission, and mark the pod as needing that."""
@@ -385,9 +393,8 @@ class Translation:
         if not gang.children:
             topology += [{"key": key, "mode": "Preferred"} for key in preferred]
         elif preferred:
-            self.note(
-                "approximated: a preferred level applies to each subgroup, not across them", gang.members
-            )
+            text = "approximated: a preferred level applies to each subgroup, not across them"
+            self.caveat(text, gang.members, "placed")
         model = CompositePodGroup if gang.children else PodGroup
         quorum = {"minGroupCount" if gang.children else "minCount": gang.minimum}
         spec = {
@@ -425,6 +432,7 @@ class Translation:
                 *(g for g in self._groups if isinstance(g, CompositePodGroup)),
             ),
             imposed_rules={**snapshot.imposed_rules, **self._imposed},
+            managed_jobs=self._managed,
             quotas=(*snapshot.quotas, *self.quotas),
             notes=tuple(dict.fromkeys((*snapshot.notes, *notes))),
         )

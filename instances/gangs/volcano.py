@@ -18,6 +18,7 @@ from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.lifecycle.new_claims import claim_volume
 from ...models.lifecycle.owners import Owners, owner_key, with_spec
+from ...models.managed_jobs import ManagedJob
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
@@ -62,6 +63,7 @@ def translate(translation: Translation) -> None:
         if len(pods) >= gang.minimum and (spec.sub_group_policy or spec.min_task_member):
             gang = _split_gang(translation, gang, spec, tiers)
         translation.add("Volcano", _with_topology(translation, gang, spec.network_topology, tiers))
+        translation.manage(ManagedJob("Volcano", key), pods)
         jobs.append(_queued_job(translation, spec.queue, pods))
         if group := groups.get(key):
             translation.record_waiting_reason(group, group.status.conditions, pods)
@@ -88,6 +90,7 @@ def _jobs_of_ungrouped_pods(translation: Translation, members: dict[str, list[Po
         names = (*pod_requests(pod), *pod.metadata.annotations, *pod.metadata.labels)
         if has_objects or any("volcano.sh/" in name for name in names):
             translation.schedulers.add(volcano.SCHEDULER)
+            translation.manage(ManagedJob("Volcano", pod.key), [pod])
             jobs.append(_queued_job(translation, "", [pod]))
     return jobs
 

@@ -7,10 +7,10 @@ it uses of each quota. A *caveat* warns that an unmodelled rule could overturn a
 Source: volcano pkg/scheduler/plugins/{capacity,proportion}.
 """
 
-from ...models.kubernetes.queueing import NO_PRIORITY, Charge
+from ...models.kubernetes.queueing import NO_PRIORITY, UNQUEUED, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, VolcanoQueue
-from ...models.quota_tree import Quota, quota_name
+from ...models.quota_tree import Quota, QuotaUsage, quota_name
 from .queued_jobs import QueuedJob, queue_parents
 from .translation import Translation
 
@@ -60,6 +60,22 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
         if lowest_running.keys() - {job.queue} or lowest_running.get(job.queue, job.priority) < job.priority:
             text = "not modelled: Volcano's actions preempt and reclaim, which are off by default"
             translation.caveat(text, pending, "pending")
+    _warn_of_parent_limits(translation, jobs)
+
+
+def _warn_of_parent_limits(translation: Translation, jobs: list[QueuedJob]) -> None:
+    """Add a caveat to the jobs that a parent's capability may hold back. By default it is ignored."""
+    demand = QuotaUsage(translation.quotas)
+    names: dict[QueuedJob, set[str]] = {}
+    for job in jobs:
+        for pod in map(translation.current, job.pods):
+            for [charge] in (pod.spec.queueing or UNQUEUED).charges:
+                demand.charge(charge.amounts)
+                names.setdefault(job, set()).update(name for name, _ in charge.amounts)
+    for job, own in names.items():
+        if any(free < 0 and quota != name for name in own for quota, free in demand.headrooms(name)):
+            text = "a parent Queue's capability applies only with Volcano's plugin capacity and its hierarchy"
+            translation.caveat(text, job.pending, "pending")
 
 
 def _capability(queue: VolcanoQueue, resource: str) -> int | None:

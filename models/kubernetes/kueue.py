@@ -125,6 +125,13 @@ class PodSetStatus(CustomPart):
     topology_assignment: TopologyAssignment | None = None
 
 
+class PodSetRequest(CustomPart):
+    """The resources for which a pending pod set needs quota."""
+
+    name: str = DEFAULT_POD_SET
+    resources: dict[str, AmountField] = Field(default_factory=dict)
+
+
 class KueueAdmission(CustomPart):
     """The queue and flavors that Kueue chose."""
 
@@ -138,6 +145,7 @@ class KueueWorkloadStatus(CustomPart):
     conditions: tuple[Condition, ...] = ()
     admission: KueueAdmission | None = None
     reclaimable_pods: tuple[PodSetStatus, ...] = ()
+    resource_requests: tuple[PodSetRequest, ...] | None = None
     cluster_name: str = ""
 
 

@@ -20,7 +20,7 @@ from ..terminal.output import section
 from ..terminal.text import count, listed, unchecked_remark
 from ..terminal.tiers import compared_tiers_section, value_cells
 from ..terminal.view import EVERYTHING, View
-from .conditions import greedy_label
+from .conditions import baseline_lines, greedy_label
 from .exposure import drawback_lines, exposure_section
 from .greedy_variants import variant_line
 from .plan import describe_limits, summary, verdict, without_violations_lines
@@ -48,6 +48,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
     parts += [
         *(Text(f"  {line}") for line in running_totals(comparison)),
         *map(Text, variant_lines(comparison)),
+        *(Text(line, "yellow") for line in baseline_lines(greedy.other_systems)),
         *view.filter_note,
         *(Text(line, style="bold") for line in findings[1:]),
         *(Text(line, no_wrap=True, overflow="ignore") for line in move_advice(comparison, view.source)),

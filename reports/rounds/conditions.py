@@ -35,6 +35,16 @@ def greedy_label(extensions: Sequence[str]) -> str:
     return "kube-scheduler's algorithm" + (f" with {', '.join(plugins)}" if plugins else "")
 
 
+def baseline_lines(systems: Sequence[str]) -> list[str]:
+    """Say that greedy is not the system that admits or places the pods, if there is one."""
+    if not systems:
+        return []
+    return [
+        f"Greedy is not {' or '.join(systems)}, whose result may be better or worse. To score that, use "
+        "compare --placements LATER_DUMP or --scheduler program:COMMAND."
+    ]
+
+
 def with_conditions(
     report: RenderableType, conditions: Sequence[VerdictCondition], extensions: Sequence[str] = ()
 ) -> RenderableType:

@@ -24,7 +24,7 @@ from ..terminal.section import RowGroup
 from ..terminal.text import count, listed, unchecked_remark, without_node_counts
 from ..terminal.tiers import is_trivial, tiers_section
 from ..terminal.view import EVERYTHING, View
-from .conditions import greedy_label
+from .conditions import baseline_lines, greedy_label
 from .exposure import exposure_lines
 from .rights import rights_lines
 
@@ -115,11 +115,16 @@ def headline(plan: Plan) -> list[RenderableType]:
 
 
 def warning_lines(plan: Plan) -> list[str]:
-    """Return the lines on a plan's extra rights, PDB violations and exposed workloads."""
+    """Return the lines on a plan's scheduler, extra rights, PDB violations and exposed workloads."""
     exposure = exposure_lines(
         plan.exposure, is_searched=plan.scheduler == "optimal" and not plan.stats.interrupted
     )
-    return [*rights_lines(plan), *without_violations_lines(plan), *exposure]
+    return [
+        *baseline_lines(plan.other_systems),
+        *rights_lines(plan),
+        *without_violations_lines(plan),
+        *exposure,
+    ]
 
 
 def without_violations_lines(plan: Plan) -> list[str]:

@@ -8,6 +8,7 @@ from ...framework.dra.index import claim_keys
 from ...framework.planning.measures.group_rules import placements_of
 from ...framework.planning.measures.replicas import exposure_of
 from ...framework.planning.measures.skew import domain_counts
+from ...framework.planning.queues.conditions import with_queue_conditions
 from ...framework.rules.composites import Composite
 from ...framework.rules.spread import fallen_back_constraints
 from ...framework.runs.diagnosis import Diagnosis, diagnose
@@ -15,6 +16,7 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_
 from ...framework.state.state import State
 from ...models.conditions import conditions_of
 from ...models.kubernetes.upstream_bugs import COUNTER_LEAK
+from ...models.managed_jobs import deciding_systems
 from ...models.memory import collection_paused
 from ...models.plan import (
     Binding,
@@ -76,12 +78,17 @@ def build_plan(
     violating = {e.pod for e in evictions if e.violates}
     unbound_in_input = (*cluster.pending, *cluster.gated, *cluster.untried)
     names_leak = scheduler == "greedy" and outcome.has_leak_mattered
+    conditions = conditions_of(
+        cluster.snapshot,
+        ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input),
+        victims=(cluster.pods[i].pod for i in outcome.victims),
+        nodes={keys[i]: names[n] for i, n in outcome.placed.items()},
+    )
+    if scheduler == "optimal":
+        conditions = with_queue_conditions(conditions, cluster, outcome.placed, outcome.victims)
     plan = Plan(
-        conditions=conditions_of(
-            cluster.snapshot,
-            ((cluster.pods[i].pod, i in outcome.placed) for i in unbound_in_input),
-            victims=(cluster.pods[i].pod for i in outcome.victims),
-        ),
+        conditions=conditions,
+        other_systems=deciding_systems(cluster.snapshot) if scheduler == "greedy" else (),
         instance=cluster.snapshot.name,
         scheduler=scheduler,
         status="FEASIBLE",

@@ -60,14 +60,14 @@ def prefers_topology(cluster: Cluster) -> bool:
 def preferred_topology_excess(cluster: Cluster, end: State, placed: Mapping[int, int]) -> int:
     """Sum, over groups and preferred keys, the domains that the group occupies beyond the first.
 
-    All nodes without the label count as one domain.
+    All nodes without the label count as one domain. Several domains also cost `Group.split_cost`.
     """
     total = 0
     for group, _ in gaining(cluster, placed):
         for key in group.preferred_keys:
             ids = cluster.domains(key).ids
             occupied = {int(ids[n]) for i in group.members if (n := end.node_of[i]) >= 0}
-            total += len(occupied) - 1
+            total += len(occupied) - 1 + (group.split_cost(key) if len(occupied) > 1 else 0)
     return total
 
 

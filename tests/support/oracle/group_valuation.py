@@ -108,12 +108,15 @@ def has_preferences(cluster):
 
 
 def preferred_excess(cluster, placed, evicted):
-    """Count the domains of preferred keys that groups occupy, beyond the first of each."""
-    return sum(
-        len({_label(cluster, n, key) for n in final_members(group, cluster, placed, evicted).values()}) - 1
-        for group, _ in _groups_with_new_members(cluster, placed)
-        for key in group.preferred_keys
-    )
+    """Count the extra domains of preferred keys, and the cost of splitting the levels above the last."""
+    total = 0
+    for group, _ in _groups_with_new_members(cluster, placed):
+        nodes = final_members(group, cluster, placed, evicted).values()
+        extra = [len({_label(cluster, n, key) for n in nodes}) - 1 for key in group.preferred_keys]
+        total += sum(extra)
+        if group.has_nested_preferences:
+            total += len(group.members) * len(extra) * sum(map(bool, extra[:-1]))
+    return total
 
 
 def desired_shortfall(cluster, placed, evicted):

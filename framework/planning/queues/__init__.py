@@ -1,0 +1,1 @@
+"""Test whether a plan and its bounds also hold for Kueue or KAI, which decide one job at a time."""

@@ -1,0 +1,42 @@
+"""The conditions that follow from a best plan's placements and victims (docs/quotas.md, "The rules")."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final
+
+from ....models.plan_model import VerdictCondition
+from .jobs import pods_by_job
+from .partial_starts import partly_starting_pods
+from .preemption_order import unexplained_victims
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Mapping
+
+    from ...index.cluster import Cluster
+
+STARTS_IN_PART: Final = "not modelled: Kueue may admit a job of which only some pods find a node"
+
+
+def with_queue_conditions(
+    conditions: tuple[VerdictCondition, ...],
+    cluster: Cluster,
+    placed: Mapping[int, int],
+    victims: Collection[int],
+) -> tuple[VerdictCondition, ...]:
+    """Add the ways in which another system may beat a plan, or refuse its evictions."""
+    if not cluster.snapshot.managed_jobs:
+        return conditions
+    pods_by_cause: dict[str, list[int]] = defaultdict(list)
+    for job, pods in unexplained_victims(cluster, placed, victims).items():
+        pods_by_cause[f"not modelled: {job.system} evicts only for a job that does not fit otherwise"] += pods
+    if victims or any(i not in placed for i in cluster.pending):
+        for job, pods in pods_by_job(cluster, cluster.pending).items():
+            if job.more_victims:
+                pods_by_cause[job.more_victims] += pods
+        if pods := partly_starting_pods(cluster, placed):
+            pods_by_cause[STARTS_IN_PART] = pods
+    keys = {item.cause: item.pods for item in conditions}
+    for cause, pods in pods_by_cause.items():
+        keys[cause] = tuple(dict.fromkeys((*keys.get(cause, ()), *(cluster.pods[i].key for i in pods))))
+    return tuple(VerdictCondition(cause=cause, pods=each) for cause, each in keys.items())
