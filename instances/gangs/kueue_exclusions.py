@@ -33,7 +33,8 @@ def counts_other_resources(workload: KueueWorkload, pods: Iterable[Pod]) -> bool
 def is_shown_to_count(workload: KueueWorkload, resource: str) -> bool:
     """Whether a Workload's status lists a resource, or names it as the obstacle."""
     return any(resource in resources for _, resources in _counted_by_pod_set(workload)) or any(
-        f"resource {resource} unavailable" in condition.message for condition in workload.status.conditions
+        f"resource {resource} unavailable" in (condition.message or "")
+        for condition in workload.status.conditions
     )
 
 

@@ -11,16 +11,24 @@ from pydantic import ValidationError
 
 from ...models.errors import InputError
 from ...models.inputs.placements import Placements
+from ...models.kubernetes.annotations import NEEDS_ADMISSION
+from ...models.kubernetes.kueue import KueueWorkload
+from ...models.lifecycle.owners import is_made_up
 from ...models.plan import Plan
 from ...models.validation.reading import first_error
+from ..gangs.kueue_flavors import HOSTNAME
+from ..gangs.kueue_workloads import is_active
+from ..gangs.translation import group_pods_by
 from ..manifests import parse_snapshot
 from ..parsing.documents import as_utf8, read_documents
 from ..parsing.objects import unroll
 from ..parsing.rows import rows_of
+from .later_pods import later_pods
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
+    from ...models.kubernetes.pod import Pod
     from ...models.snapshot import Snapshot
 
 # The signs of each format: a CSV header with `pod` and `node`, a Binding or Eviction, and a kubestow plan.
@@ -96,49 +104,84 @@ def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str,
 def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     """Return the placements and evictions that turn a snapshot into a later one.
 
-    A new nomination counts as a placement. A running pod counts as evicted if it is gone, finished,
-    terminating or on another node.
+    A new nomination counts as a placement, and so does the host that Kueue has assigned to a pod that is not
+    yet created or ungated. A running pod counts as evicted if it is gone, finished, terminating or on another
+    node, or if Kueue evicts its Workload.
     """
-    later_pods, node_names = {pod.key: pod for pod in after.pods}, {node.name for node in before.nodes}
+    later, node_names = later_pods(before, after), {node.name for node in before.nodes}
     pods = [pod for pod in before.pods if not pod.is_terminal]
-    if (after.pods or after.nodes) and not any(pod.key in later_pods for pod in pods):
+    awaits_pods = any(map(is_made_up, pods)) and any(node.name in node_names for node in after.nodes)
+    if (after.pods or after.nodes) and not (awaits_pods or any(pod.key in later for pod in pods)):
         raise InputError(
             after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
         )
-    nodes = {}  # by pending pod, its new node
-    evicted = set()
+    running = [pod for pod in pods if pod.spec.node_name]
+    pending = [pod for pod in pods if not pod.spec.node_name]
     # A dump with neither nodes nor earlier running pods may list only the new pods, so it shows no evictions.
-    shows_evictions = bool(after.nodes)
-    for pod in pods:
-        later_pod = later_pods.get(pod.key)
-        if pod.spec.node_name:
-            shows_evictions |= later_pod is not None
-            if (
-                later_pod is None
-                or later_pod.is_terminal
-                or later_pod.is_terminating
-                or later_pod.spec.node_name != pod.spec.node_name
-            ):
-                evicted.add(pod.key)
-        elif later_pod is not None:
-            nominated = later_pod.status.nominated_node_name
-            new_nomination = None if nominated == pod.status.nominated_node_name else nominated
-            if node := later_pod.spec.node_name or new_nomination:
-                nodes[pod.key] = node
-    ignored = {
-        "pods": len(later_pods.keys() - {pod.key for pod in before.pods}),
-        "placements on nodes": sum(node not in node_names for node in nodes.values()),
+    shows_evictions = bool(after.nodes) or any(pod.key in later for pod in running)
+    gone = {pod.key for pod in running if shows_evictions and _has_left(pod, later.get(pod.key))}
+    requeued = _requeued(before, after, running, gone)
+    hosts = {node.metadata.labels.get(HOSTNAME, node.name): node.name for node in before.nodes}
+    nodes = {}  # by pending pod, its new node
+    n_unbound = 0
+    for pod, later_pod in ((pod, later[pod.key]) for pod in pending if pod.key in later):
+        nominated = later_pod.status.nominated_node_name
+        node = later_pod.spec.node_name or (
+            None if nominated == pod.status.nominated_node_name else nominated
+        )
+        if not node and (job := after.managed_jobs.get(later_pod.key)) and job.is_admitted:
+            if NEEDS_ADMISSION in later_pod.metadata.annotations:
+                host = later_pod.spec.node_selector.get(HOSTNAME, "")
+                node = hosts.get(host, host)
+            n_unbound += not node
+        if node:
+            nodes[pod.key] = node
+    matched = {pod.key for pod in later.values()}
+    counts = {
+        "ignored pods that the instance lacks": sum(
+            pod.key not in matched and bool(pod.spec.node_name or not is_made_up(pod)) for pod in after.pods
+        ),
+        "ignored placements on nodes that the instance lacks": sum(
+            n not in node_names for n in nodes.values()
+        ),
+        "pods that are admitted but have no node count as pending": n_unbound,
+        "pods for which it has no pod of the same workload count as pending": sum(
+            is_made_up(pod) and pod.key not in later for pod in pending
+        ),
+        "it places none of the instance's pending pods": 0 if nodes else len(pending),
     }
     return Placements(
         after.name,
         {key: node for key, node in nodes.items() if node in node_names},
-        evicted=frozenset(evicted) if shows_evictions else None,
+        evicted=frozenset(gone | requeued) if shows_evictions or requeued else None,
+        requeued=frozenset(requeued),
         observed=True,
-        allocations=tuple(_allocations(before, after, nodes)),
-        notes=tuple(
-            f"{after.name}: ignored {noun} that the instance lacks: {n}" for noun, n in ignored.items() if n
-        ),
+        allocations=tuple(_allocations(before, after, {later[key].key: node for key, node in nodes.items()})),
+        notes=tuple(f"{after.name}: {text}: {n}" for text, n in counts.items() if n),
     )
+
+
+def _has_left(pod: Pod, later: Pod | None) -> bool:
+    return (
+        later is None
+        or later.is_terminal
+        or later.is_terminating
+        or later.spec.node_name != pod.spec.node_name
+    )
+
+
+def _requeued(before: Snapshot, after: Snapshot, running: list[Pod], gone: set[str]) -> set[str]:
+    """Return the running pods of the Workloads that Kueue has evicted, and perhaps admitted again."""
+    workloads = {item.key: item for item in after.custom_resources if isinstance(item, KueueWorkload)}
+    requeued = set()
+    for job, pods in group_pods_by(running, lambda pod: before.managed_jobs.get(pod.key)).items():
+        if job and job.system == "Kueue" and (workload := workloads.get(job.key)) and is_active(workload):
+            keys = {pod.key for pod in pods}
+            if keys <= gone or any(
+                c.type == "Evicted" and c.status == "True" for c in workload.status.conditions
+            ):
+                requeued |= keys
+    return requeued
 
 
 def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) -> Iterator[dict[str, Any]]:

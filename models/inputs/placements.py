@@ -27,6 +27,8 @@ class Placements:
         The scheduler's output.
     wake_after : float or None
         In a simulation, the seconds after which the scheduler asks to be called even if nothing changes.
+    requeued : frozenset of str
+        The evicted pods whose Workload is still active in a dump, and so has not ended by itself.
     """
 
     source: str
@@ -38,6 +40,7 @@ class Placements:
     reasons: Mapping[str, str] = field(default_factory=dict, compare=False)
     log: bytes = field(default=b"", compare=False, repr=False)
     wake_after: float | None = None
+    requeued: frozenset[str] = frozenset()
 
 
 class Decisions(dict[str, str | None]):

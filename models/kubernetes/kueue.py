@@ -12,7 +12,8 @@ from .node import Taint
 from .pod import PodTemplateSpec, Toleration
 from .quantity import AmountField
 
-_VERSION: Final = "kueue.x-k8s.io/v1beta2"
+GROUP: Final = "kueue.x-k8s.io"
+_VERSION: Final = f"{GROUP}/v1beta2"
 
 # The keys of Kueue's labels and annotations.
 QUEUE: Final = "kueue.x-k8s.io/queue-name"

@@ -12,6 +12,8 @@ from typing import TYPE_CHECKING
 from ...encoders.build import build_problem
 from ...framework.build import build_cluster
 from ...framework.planning.measures.group_rules import broken_groups, group_violation_messages
+from ...framework.rules.composites import gang_of
+from ...framework.rules.groups import group_of
 from ...framework.rules.supported import require_supported
 from ...framework.state.moves import Bind, Deallocate, Leave, Move, pods_leaving
 from ...framework.state.state import State
@@ -66,7 +68,9 @@ def score_given(
         raise ReplayFailure("; ".join([f"{source}: no valid order found: {run.error}", *notes]))
     outcome = derive_nominations(cluster, initial, moves, new_allocations(initial, run.end))
     outcome = replace(outcome, placed={i: n for i, n in outcome.placed.items() if i not in evicted})
-    if violation := _group_violation(cluster, outcome.placed, evicted):
+    is_observed = not isinstance(given, Plan) and given.observed
+    enforced = _in_enforced_groups(cluster, outcome.placed) if is_observed else outcome.placed
+    if violation := _group_violation(cluster, enforced, evicted):
         raise ReplayFailure(f"{source}: {violation}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
     broken_rule = next(
@@ -80,6 +84,19 @@ def score_given(
     )
     plan = plan.model_copy(update={"notes": (*plan.notes, *notes)})
     return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
+
+
+def _in_enforced_groups(cluster: Cluster, placed: Mapping[int, int]) -> dict[int, int]:
+    """Omit the pods of Kueue's and operators' jobs that start in part, which no scheduler prevents."""
+    loose = {
+        item.key for item in cluster.snapshot.pod_groups if item.spec.translated_from in ("Kueue", "Job")
+    }
+    incomplete = {
+        gang_of(cluster, i)
+        for i in cluster.pending
+        if i not in placed and (group := group_of(cluster, i)) and group.key in loose
+    } - {None}
+    return {i: n for i, n in placed.items() if gang_of(cluster, i) not in incomplete}
 
 
 def _group_violation(cluster: Cluster, placed: Mapping[int, int], evicted: Collection[int]) -> str:
@@ -154,7 +171,7 @@ def _decisions(
         preemptor_of = preemptor_by_victim(
             cluster, [*map(Leave, victims), *(Bind(*pair) for pair in placed.items())]
         )
-        victims = [v for v in victims if preemptor_of[v] is not None]
+        victims = [v for v in victims if preemptor_of[v] is not None or cluster.pods[v].key in given.requeued]
         if count := len(preemptor_of) - len(victims):
             text = f"{given.source}: pods that are gone without a preemptor count as running"
             notes.append(Note(f"{text}: {count}", uncounted=text))

@@ -16,7 +16,7 @@ from rich.console import Group
 from ..diagnosis.details import with_details
 from ..diagnosis.pending import next_command
 from ..rounds.comparison import comparison_conclusion, running_section
-from ..rounds.conditions import condition_text
+from ..rounds.conditions import baseline_lines, condition_text
 from ..rounds.exposure import exposure_section
 from ..rounds.plan import inadmissible_text, summary, verdict, warning_lines
 from ..rounds.upgrade import upgrade_conclusion
@@ -53,7 +53,7 @@ def headlines(rounds: Rounds) -> list[dict[str, Any]]:
 def _warning(plan: Plan) -> str:
     warnings = [] if plan.stats.admissible else [inadmissible_text(plan)]
     warnings += [f"conditional: {condition_text(item)}" for item in plan.conditions]
-    return "; ".join(warnings)
+    return "; ".join([*warnings, *baseline_lines(plan.other_systems)])
 
 
 def conclusion(rounds: Rounds) -> str:

@@ -56,7 +56,8 @@ class Client:
         if self._connection is None:
             with self.session() as client:
                 return client.send(method, path, body, patch)
-        content_type = f"application/{patch}-patch+json" if method == "PATCH" else "application/json"
+        syntax = "yaml" if patch == "apply" else "json"  # JSON is also YAML
+        content_type = f"application/{patch}-patch+{syntax}" if method == "PATCH" else "application/json"
         headers = {"Content-Type": content_type}
         if self._token:
             headers["Authorization"] = f"Bearer {self._token}"

@@ -47,7 +47,7 @@ def place(
     ProgramFailure
         If a program ends, or the scheduler is not quiet after `timeout` seconds.
     """
-    objects = round_objects(snapshot, renamed)
+    objects = round_objects(snapshot, renamed, for_program=binary.quiet_period is not None)
     with ExitStack() as stack:
         try:
             store = _store_for(binary, snapshot, objects.definitions, stack)

@@ -14,10 +14,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...instances.gangs.translate import without_translation
 from ...instances.written import identity_of, objects_of, written_documents
+from ...models.kubernetes import kueue
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.pod import Pod
-from ...models.lifecycle.owners import with_spec
+from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.lifecycle.owners import is_made_up, with_spec
+from ...models.managed_jobs import deciding_systems
 from .gated_fields import without_gated_fields, without_gated_objects
 from .manifests import Skipped, manifest_of, without_assigned_fields
 
@@ -26,7 +29,6 @@ if TYPE_CHECKING:
 
     from ...instances.written import Identity
     from ...models.kubernetes.meta import KubeObject
-    from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
     from ...models.snapshot import Snapshot
     from .client import Manifest
 
@@ -66,7 +68,10 @@ class Entry(NamedTuple):
 
 @dataclass
 class RoundObjects:
-    """The objects of a round, in their order of creation. `pending` are the pods in `queue`."""
+    """The objects of a round, in their order of creation. `pending` are the pods in `queue`.
+
+    If `needs_admission`, the scheduler must admit Kueue's jobs, and `workloads` has their Workloads.
+    """
 
     queue: list[Pod]
     definitions: list[Manifest] = field(default_factory=list)
@@ -75,6 +80,8 @@ class RoundObjects:
     claims: list[Entry] = field(default_factory=list)
     pending: list[Entry] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+    workloads: list[Entry] = field(default_factory=list)
+    needs_admission: bool = False
 
 
 def queued_pods(snapshot: Snapshot) -> list[Pod]:
@@ -90,20 +97,28 @@ def queued_pods(snapshot: Snapshot) -> list[Pod]:
     return sorted(pods, key=lambda pod: pod.metadata.creation_timestamp or _EARLIEST)
 
 
-def round_objects(snapshot: Snapshot, renamed: Mapping[str, str]) -> RoundObjects:
+def round_objects(
+    snapshot: Snapshot, renamed: Mapping[str, str], *, for_program: bool = False
+) -> RoundObjects:
     """Return a round's objects, whose pending pods have their `schedulerName` `renamed`.
 
     Raises
     ------
     Skipped
-        If a controller decides about a pod.
+        If a controller decides about a pod, unless it is Kueue and the round is `for_program`.
     """
     documents = written_documents(snapshot)
     result = RoundObjects(queued_pods(snapshot))
     if documents is None and snapshot.documents is not None:
         result.notes.append("the input cannot be read again, so the server gets only kubestow's fields")
-    _require_no_controller(snapshot, result.queue)
+    result.needs_admission = for_program and "Kueue" in deciding_systems(snapshot)
+    if not result.needs_admission:
+        _require_no_controller(snapshot, result.queue)
     entries = _entries(snapshot, documents or {}, result.notes)
+    if result.needs_admission:
+        _leave_to_kueue(snapshot, documents or {}, entries)
+        result.queue = [pod for pod in result.queue if ("", "Pod", pod.namespace, pod.name) in entries]
+        result.workloads = [entries.pop(key) for key in list(entries) if key[:2] == (kueue.GROUP, "Workload")]
     result.pending = [entries.pop(("", "Pod", pod.namespace, pod.name)) for pod in result.queue]
     for manifest in (each for entry in result.pending for each in (entry.manifest, entry.rebuilt) if each):
         name = manifest["spec"].get("schedulerName") or "default-scheduler"
@@ -136,6 +151,34 @@ def _require_no_controller(snapshot: Snapshot, queue: list[Pod]) -> None:
     queued = next((pod for pod in queue if pod.spec.queueing), None)
     if queued and (has_kueue or not any(map(_is_for_scheduler, resources))):
         raise Skipped(f"Pod {queued.key} waits in a job queue, whose controller does not run")
+
+
+def _leave_to_kueue(
+    snapshot: Snapshot, documents: Mapping[Identity, Manifest], entries: dict[Identity, Entry]
+) -> None:
+    """Remove the pods and groups that kubestow made up for Kueue's jobs, and require Kueue's own objects."""
+    for identity, item in objects_of(snapshot).items():
+        job = snapshot.managed_jobs.get(item.key) if isinstance(item, Pod) else None
+        if isinstance(item, PodGroup | CompositePodGroup) and item.spec.translated_from == "Kueue":
+            entries.pop(identity, None)
+        elif isinstance(item, Pod) and job and job.system == "Kueue":
+            if is_made_up(item) and not item.spec.node_name:
+                entries.pop(identity, None)
+            else:
+                pod = with_spec(without_translation(item), scheduling_group=None)
+                entry = entries[identity] = _entry(pod, _document_of(identity, documents), snapshot)
+                if entry.rebuilt and (gates := entry.manifest["spec"].get("schedulingGates")):
+                    entry.rebuilt["spec"]["schedulingGates"] = gates  # the translation has lifted them
+        elif identity[0] == kueue.GROUP or (item.kind == "Job" and kueue.QUEUE in item.metadata.labels):
+            manifest = without_assigned_fields(deepcopy(_document_of(identity, documents)))
+            entries[identity] = Entry(manifest, is_required=True)
+
+
+def _document_of(identity: Identity, documents: Mapping[Identity, Manifest]) -> Manifest:
+    if identity not in documents:
+        _, kind, _, name = identity
+        raise Skipped(f"a job queue's controller needs {kind} {name} as written; pass the instance as a file")
+    return documents[identity]
 
 
 def _entries(

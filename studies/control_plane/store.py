@@ -12,6 +12,7 @@ from urllib.parse import quote
 import orjson
 
 from ...instances.written import identity_of
+from ...models.kubernetes import kueue
 from ...models.output_file import write_file
 from .client import Refused
 from .manifests import Skipped, dropped_field
@@ -80,19 +81,26 @@ class Store(ControlPlane):
         self._namespaces: dict[str, Manifest] = {}
 
     def prepare(self) -> None:
-        """Add the user of `program_kubeconfig`, and the policy that logs its requests for pods."""
+        """Add the user of `program_kubeconfig`, and the policy that logs its requests for pods and jobs."""
         tokens = self.folder / "tokens.csv"
         write_file(
             tokens, f"{tokens.read_text()}{self._program_token},{_PROGRAM},{_PROGRAM},system:masters\n"
         )
-        rule = {"level": "Metadata", "users": [_PROGRAM], "resources": [{"resources": ["pods", "pods/*"]}]}
+        resources = [{"resources": ["pods", "pods/*"]}, {"group": kueue.GROUP}]
+        rule = {"level": "Metadata", "users": [_PROGRAM], "resources": resources}
         policy = {"apiVersion": "audit.k8s.io/v1", "kind": "Policy", "rules": [rule]}
         write_file(self.folder / "audit.json", orjson.dumps(policy))
 
     @property
     def has_served_pods(self) -> bool:
-        """Whether a program has asked for pods."""
+        """Whether a program has asked for pods, or for Kueue's objects."""
         return self._group.size_of("audit.log") > 0
+
+    @property
+    def has_served_queues(self) -> bool:
+        """Whether a program has asked for Kueue's objects."""
+        mark = f'"apiGroup":"{kueue.GROUP}"'.encode()
+        return any(mark in log.read_bytes() for log in self.folder.glob("audit*.log"))
 
     @contextmanager
     def session(self) -> Iterator[Client]:
@@ -218,6 +226,8 @@ class Store(ControlPlane):
         version, kind = manifest["apiVersion"], manifest["kind"]
         body = manifest | {"metadata": dict(manifest["metadata"])}
         namespace = body["metadata"].pop("namespace", "") or "default"
+        if "create" not in self._resource(version, kind)["verbs"]:
+            raise _Unserved(f"{self._server()} only reports {kind}, and cannot create it")
         if self._resource(version, kind)["namespaced"]:
             body["metadata"]["namespace"] = namespace
         body, uids = self._with_new_uids(body)

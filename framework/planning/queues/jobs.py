@@ -50,7 +50,9 @@ class Footprint:
     def __init__(self, cluster: Cluster, node_of: Mapping[int, int]) -> None:
         self.pods = list(node_of)
         self.nodes, columns = np.unique(list(node_of.values()), return_inverse=True)
-        self.resources = np.zeros((len(cluster.resources) + 1, len(self.nodes)), dtype=cluster.dtype)
+        self.resources: NDArray[Any] = np.zeros(
+            (len(cluster.resources) + 1, len(self.nodes)), dtype=cluster.dtype
+        )
         self.quota = Counter[str]()
         for (i, node), column in zip(node_of.items(), columns, strict=True):
             self.resources[:, column] += np.array((*cluster.pods[i].usage, 1), dtype=cluster.dtype)

@@ -1,0 +1,151 @@
+"""Find the pods of a later dump that stand for an instance's pods.
+
+A real pod keeps its name. A pod that kubestow made up for a workload does not, because the controller chooses
+the names. It is matched with a new pod of the same workload and pod set.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict, deque
+from typing import TYPE_CHECKING, Final
+
+from ...models.kubernetes import kueue, volcano
+from ...models.kubernetes.requests import pod_requests
+from ...models.lifecycle.owners import Owners, is_made_up, owner_key, workloads_in
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Iterator
+
+    from ...models.kubernetes.meta import KubeObject
+    from ...models.kubernetes.pod import Pod
+    from ...models.snapshot import Snapshot
+
+_Owner = tuple[str, str]
+"""A workload's kind and key."""
+_POD_SET_LABELS: Final = (*kueue.POD_SET_LABELS, volcano.TASK)
+
+
+def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:
+    """Return the later pod for the key of each earlier pod that has one."""
+    unmatched = {pod.key: pod for pod in after.pods}
+    matched, made_up = {}, defaultdict(list)
+    for pod in before.pods:
+        namesake = unmatched.get(pod.key)
+        if is_made_up(pod) and not pod.spec.node_name and pod.metadata.controller:
+            made_up[owner_key(pod)].append(pod)
+        elif namesake and (namesake.spec.node_name or not is_made_up(namesake) or is_made_up(pod)):
+            matched[pod.key] = unmatched.pop(pod.key)
+        elif not (pod.spec.node_name or pod.metadata.uid):  # perhaps a step of an Argo Workflow
+            made_up["Workflow", pod.key.rpartition("-")[0]].append(pod)
+    if not made_up:
+        return matched
+    earlier, later = _Lineage(before), _Lineage(after)
+    owner_by_name = {name: owner for owner in made_up for name in earlier.other_names(owner, later)}
+    owner_by_name |= {owner: owner for owner in made_up}
+    # A hand-written dump may only repeat the made-up names.
+    owner_by_name |= {("Pod", pod.key): owner for owner, pods in made_up.items() for pod in pods}
+    new = defaultdict(list)
+    for pod in unmatched.values():
+        if name := next((each for each in later.of(pod) if each in owner_by_name), None):
+            new[owner_by_name[name]].append(pod)
+    for owner, pods in new.items():
+        matched |= _pairs(made_up[owner], pods)
+    return matched
+
+
+class _Lineage:
+    """The workloads above the pods of a snapshot."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._snapshot, self._owners = snapshot, Owners(snapshot)
+        items: list[KubeObject] = [*workloads_in(snapshot), *snapshot.custom_resources]
+        self.parents = {(item.kind, item.key): owner_key(item) for item in items}
+
+    def other_names(self, owner: _Owner, later: _Lineage) -> Iterator[_Owner]:
+        """Yield the workload for which an owner of made-up pods stands, such as a Kueue Workload's job."""
+        kind, key = owner
+        if kind == "Workload" or owner not in later.parents:
+            if any(parent := self.parents.get(owner, ("", ""))):
+                yield parent
+            elif kind == "Job" and key.endswith("-next"):
+                yield "CronJob", key.removesuffix("-next")
+            elif kind == "ReplicaSet":
+                yield "Deployment", key.rpartition("-")[0]
+
+    def of(self, pod: Pod) -> Iterator[_Owner]:
+        """Yield a pod's workloads, the most specific first, and then the pod."""
+        if (job := self._snapshot.managed_jobs.get(pod.key)) and job.system == "Kueue":
+            yield "Workload", job.key
+        owner, seen = owner_key(pod), set()
+        while any(owner) and owner not in seen:
+            yield owner
+            seen.add(owner)
+            owner = self.parents.get(owner, ("", ""))
+        # A dump of pods alone shows the owners further up only in labels and names.
+        if unit := self._owners.kinds.workload_unit_of(pod):
+            yield unit[0].kind, unit[1]
+        if deployment := self._owners.kinds.revision_owner(pod):
+            yield deployment
+        kind, key = owner_key(pod)
+        if kind == "Job" and (kind, key) not in self.parents and (run := re.fullmatch(r"(.+)-\d{8,}", key)):
+            yield "CronJob", run[1]
+        yield "Pod", pod.key
+
+
+def _pairs(made_up: list[Pod], new: list[Pod]) -> dict[str, Pod]:
+    """Pair the pods of one workload, the most similar first.
+
+    Both lists are in the order of their subgroups, so that the pods of one slice stay together.
+    """
+    made_up = sorted(made_up, key=_subgroup_order)
+    new = sorted(new, key=lambda pod: (pod.is_terminal, not pod.spec.node_name, _subgroup_order(pod)))
+    labels = _distinguishing_labels(made_up, new)
+    pod_set_labels = [key for key in labels if key in _POD_SET_LABELS]
+
+    def values(pod: Pod, keys: list[str]) -> Hashable:
+        return tuple(map(pod.metadata.labels.get, keys)), _daemon_node(pod)
+
+    similarities: tuple[Callable[[Pod], Hashable], ...] = (
+        lambda pod: (values(pod, labels), frozenset(pod_requests(pod).items())),
+        lambda pod: values(pod, labels),
+        lambda pod: (values(pod, pod_set_labels), frozenset(pod_requests(pod).items())),
+        lambda pod: values(pod, pod_set_labels),
+    )
+    pairs: dict[str, Pod] = {}
+    # The dump's own made-up pods are only those that the controller has yet to create.
+    for is_real in (True, False):
+        rest = [pod for pod in new if is_real == bool(pod.spec.node_name or not is_made_up(pod))]
+        for similarity in similarities:
+            candidates: dict[Hashable, deque[Pod]] = defaultdict(deque)
+            for pod in rest:
+                candidates[similarity(pod)].append(pod)
+            for pod in made_up if rest else ():
+                if pod.key not in pairs and (equal := candidates[similarity(pod)]):
+                    pairs[pod.key] = equal.popleft()
+            used = {pod.key for pod in pairs.values()}
+            rest = [pod for pod in rest if pod.key not in used]
+    return pairs
+
+
+def _distinguishing_labels(made_up: list[Pod], new: list[Pod]) -> list[str]:
+    """Return the labels that tell made-up pods apart, without those whose real values differ, like uids."""
+    real = {pair for pod in new for pair in pod.metadata.labels.items()}
+    keys = {key for pod in made_up for key, _ in real.intersection(pod.metadata.labels.items())}
+    return [key for key in sorted(keys) if len({pod.metadata.labels.get(key) for pod in made_up}) > 1]
+
+
+def _daemon_node(pod: Pod) -> str:
+    """Return the node for which a DaemonSet has created a pod; empty for any other pod."""
+    if owner_key(pod)[0] != "DaemonSet":
+        return ""
+    required = pod.spec.required_node_affinity
+    fields = (
+        field for term in (required.node_selector_terms if required else ()) for field in term.match_fields
+    )
+    return pod.spec.node_name or next((name for field in fields for name in field.values), "")
+
+
+def _subgroup_order(pod: Pod) -> list[tuple[int, str]]:
+    group = pod.spec.scheduling_group
+    return [(len(part), part) for part in f"{group.pod_group_name if group else ''}-{pod.name}".split("-")]
