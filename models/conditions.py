@@ -20,8 +20,8 @@ from .lifecycle.daemons import belongs_to_node
 from .lifecycle.missing_claims import CLAIMS_NOT_CREATED, pods_awaiting_claims
 from .lifecycle.os_doubts import OsDoubts
 from .lifecycle.volume_doubts import VolumeDoubts
-from .managed_jobs import SkippedNodes
 from .notes import Unmodelled
+from .other_systems import SkippedNodes
 from .plan_model import VerdictCondition
 
 if TYPE_CHECKING:

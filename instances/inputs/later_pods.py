@@ -13,12 +13,14 @@ from typing import TYPE_CHECKING, Final
 from ...models.kubernetes import kueue, volcano
 from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.owners import Owners, is_made_up, owner_key, workloads_in
+from ..gangs.kueue_flavors import HOSTNAME
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterator
 
     from ...models.kubernetes.meta import KubeObject
     from ...models.kubernetes.pod import Pod
+    from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
     from ...models.snapshot import Snapshot
 
 _Owner = tuple[str, str]
@@ -49,9 +51,41 @@ def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:
     for pod in unmatched.values():
         if name := next((each for each in later.of(pod) if each in owner_by_name), None):
             new[owner_by_name[name]].append(pod)
+    domains = _Domains(before)
     for owner, pods in new.items():
-        matched |= _pairs(made_up[owner], pods)
+        matched |= _pairs(sorted(made_up[owner], key=_subgroup_order), domains.ordered(pods, made_up[owner]))
     return matched
+
+
+class _Domains:
+    """The topology of the instance, which a later dump of some kinds may lack."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self._labels = {node.metadata.labels.get(HOSTNAME): node.metadata.labels for node in snapshot.nodes}
+        self._labels |= {node.name: node.metadata.labels for node in snapshot.nodes}
+        groups: list[PodGroup | CompositePodGroup] = [*snapshot.composite_pod_groups, *snapshot.pod_groups]
+        self._groups = {item.key: item.spec for item in groups}
+
+    def ordered(self, new: list[Pod], made_up: list[Pod]) -> list[Pod]:
+        """Sort new pods by their domains at the levels that the made-up pods' groups name, unplaced last."""
+        keys = dict.fromkeys(key for pod in made_up for key in self._levels(pod))
+
+        def position(pod: Pod) -> tuple[bool, bool, list[str], int, str]:
+            labels = self._labels.get(pod.spec.node_name or pod.spec.node_selector.get(HOSTNAME, ""))
+            domain = [(labels or {}).get(key, "") for key in keys]
+            return pod.is_terminal, labels is None, domain, len(pod.name), pod.name
+
+        return sorted(new, key=position)
+
+    def _levels(self, pod: Pod) -> list[str]:
+        keys: list[str] = []
+        name = pod.spec.scheduling_group.pod_group_name if pod.spec.scheduling_group else None
+        seen = set()
+        while name and name not in seen and (spec := self._groups.get(f"{pod.namespace}/{name}")):
+            seen.add(name)
+            keys[:0] = (item.key for item in spec.scheduling_constraints.topology if item.mode == "Required")
+            name = spec.parent_composite_pod_group_name
+        return keys
 
 
 class _Lineage:
@@ -96,10 +130,8 @@ class _Lineage:
 def _pairs(made_up: list[Pod], new: list[Pod]) -> dict[str, Pod]:
     """Pair the pods of one workload, the most similar first.
 
-    Both lists are in the order of their subgroups, so that the pods of one slice stay together.
+    `made_up` is sorted by subgroup and `new` by domain, so that the pods of one slice stay together.
     """
-    made_up = sorted(made_up, key=_subgroup_order)
-    new = sorted(new, key=lambda pod: (pod.is_terminal, not pod.spec.node_name, _subgroup_order(pod)))
     labels = _distinguishing_labels(made_up, new)
     pod_set_labels = [key for key in labels if key in _POD_SET_LABELS]
 

@@ -16,8 +16,8 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_
 from ...framework.state.state import State
 from ...models.conditions import conditions_of
 from ...models.kubernetes.upstream_bugs import COUNTER_LEAK
-from ...models.managed_jobs import deciding_systems
 from ...models.memory import collection_paused
+from ...models.other_systems import deciding_systems
 from ...models.plan import (
     Binding,
     CompositePlacement,

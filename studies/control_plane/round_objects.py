@@ -20,7 +20,7 @@ from ...models.kubernetes.custom import CustomResource
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.lifecycle.owners import is_made_up, with_spec
-from ...models.managed_jobs import deciding_systems
+from ...models.other_systems import deciding_systems
 from .gated_fields import without_gated_fields, without_gated_objects
 from .manifests import Skipped, manifest_of, without_assigned_fields
 

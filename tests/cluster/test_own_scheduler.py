@@ -13,8 +13,10 @@ from threading import Thread
 import pytest
 from click.testing import CliRunner
 from support.builders.documents import definition, document, gang, node, pod, written
+from support.builders.ecosystem import job, quota_queue
 from support.control_plane import queue_scheduler
 from support.control_plane.servers import programs_of
+from support.generators.quotas import kueue_job
 
 import kubestow as ks
 from kubestow.cli import main
@@ -165,3 +167,49 @@ def test_deleted_profile_fails_unless_an_earlier_release_recorded_the_round():
     known.write_text(re.sub(r".*renamed.*\n", "", known.read_text()))
     assert "1 as best known" in regress("run", ".", "--update")
     assert 'renamed: {"default-scheduler": "batch"}' in known.read_text()
+
+
+def queued_round():
+    """Return a Job of two pods with its Workload, and a newer bare Workload whose name sorts first."""
+    [owned] = kueue_job("job-acme", "acme", count=2)
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "acme", "controller": True}
+    owned["metadata"]["ownerReferences"] = [owner]
+    return [node(), *quota_queue(4), *kueue_job("bare", "acme", created=1), owned, job(2, {})]
+
+
+def test_admission_controller_is_recorded_and_its_loss_explained():
+    controller = Path(queue_scheduler.__file__).with_name("admission_controller.py")
+    command = shlex.join([sys.executable, str(controller)])
+    written(*queued_round())
+    write_script(f"{command} 3")
+    record(program="./mine", quietPeriod=5)
+    write_script(f"{command} 2")
+    report = regress("check", ".", code=1)
+    assert "default/bare-0: Workload default/bare reports: no quota left" in report
+    assert "default/acme-0" not in report
+
+
+def test_program_that_reads_no_queue_is_skipped_on_queued_jobs():
+    with pytest.raises(Skipped, match="read none of Kueue's objects"):
+        placements(f"program:{programs_of()}/kubectl get pods", *queued_round())
+
+
+def test_running_workload_is_loaded_as_kueue_would_have_written_it():
+    running, its_pod = kueue_job("old", "acme", on=["n"], flavor="acme")
+    admitted = {"type": "Admitted", "status": "True", "lastTransitionTime": "2026-01-01T00:00:00Z"}
+    running["status"]["conditions"] = [admitted]
+    write_script(
+        f"{programs_of()}/kubectl get workloads.kueue.x-k8s.io -o json --show-managed-fields > stored"
+    )
+    assert not placements("program:./mine", *queued_round(), running, its_pod).evicted
+    _, owned, old = json.loads(Path("stored").read_text())["items"]
+    managers = [each["manager"] for each in old["metadata"]["managedFields"] if "f:admission" in str(each)]
+    assert managers == ["kueue-admission"]
+    assert old["status"]["conditions"][0]["lastTransitionTime"] > "2026-01-02"
+    assert "imagePullPolicy" in owned["spec"]["podSets"][0]["template"]["spec"]["containers"][0]
+
+
+def test_kind_that_cannot_be_created_is_left_out():
+    result = placements("kube-scheduler", node(), pod("p"), document("ComponentStatus", "scheduler"))
+    assert result.nodes == {"default/p": "n"}
+    assert any("ComponentStatus is left out" in note for note in result.notes)

@@ -26,6 +26,7 @@ from support.builders.ecosystem import (
 )
 
 import kubestow
+from kubestow.framework.planning.queues.conditions import STARTS_IN_PART
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes import jobset, lws
@@ -76,7 +77,7 @@ def test_jobset_creates_only_jobs_that_wait_for_no_other(second, order, placed):
 
 def test_queued_jobset_with_a_dependency_is_conditional():
     new = job_set(replicated_job("a"), after("Complete"), meta=QUEUED)
-    [condition] = solve([*nodes(a1x=1), *quota_queue(8), new]).conditions
+    [condition, _starts_in_part] = solve([*nodes(a1x=1), *quota_queue(8), new]).conditions
     assert "dependsOn" in condition.cause
 
 
@@ -138,7 +139,8 @@ def test_jobset_with_a_kueue_workload_keeps_its_exclusive_topology(second_node, 
         "controller": True,
     }
     record = workload(pod_set(2, "a"), meta={"ownerReferences": [owner]})
-    assert placed_count([*nodes(a1x=4, **{second_node: 2}), *quota_queue(8), stored, record]) == placed
+    objects = [*nodes(a1x=4, **{second_node: 2}), *quota_queue(8), stored, record]
+    assert placed_count(objects, causes=() if placed else (STARTS_IN_PART,)) == placed
     stored["spec"]["suspend"] = False  # its pods then come from the Workload
     [condition] = solve([*nodes(a1x=4), *quota_queue(8), stored, record]).conditions
     assert "exclusive topology" in condition.cause

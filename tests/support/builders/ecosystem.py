@@ -117,9 +117,9 @@ def with_saved_copies(objects):
     return copies
 
 
-def placed_count(objects, **options):
-    """Count the pods of the best plan, which must be unconditional and as many in each saved copy."""
+def placed_count(objects, causes=(), **options):
+    """Count the pods of the best plan, which has only these conditions, and as many in each saved copy."""
     results = [solve(copy, **options) for copy in with_saved_copies(objects)]
-    assert [result.conditions for result in results] == [(), (), ()]
+    assert {tuple(item.cause for item in result.conditions) for result in results} == {causes}
     [count] = {len(result.plan.placed()) for result in results}
     return count
