@@ -24,6 +24,7 @@ from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Cluster, Instance, cluster_from, planner_cluster
 from .notes import (
+    baseline_notes,
     conditions_for_answer,
     conditions_for_moves,
     conditions_for_new_nodes,
@@ -154,7 +155,11 @@ def what_if(
     if any(scenario.lost_nodes for scenario in scenarios):
         conditions += gap_conditions(cluster.snapshot, "future-pods")
     return Advice(
-        with_notes_and_conditions(answer, (*cluster.notes, *unapplied_pools(cluster.snapshot)), conditions),
+        with_notes_and_conditions(
+            answer,
+            (*cluster.notes, *unapplied_pools(cluster.snapshot), *baseline_notes(cluster.snapshot)),
+            conditions,
+        ),
         tuple(scenario.snapshot for scenario in scenarios),
     )
 

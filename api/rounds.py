@@ -40,7 +40,7 @@ from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
 from .checks import with_defaults_and_priority
 from .clusters import Cluster, Instance, cluster_from, planner_cluster, release, weighted
-from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
+from .notes import baseline_notes, conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import observer, progress_arguments
 from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded, made_from
 from .search import Search, search_options, with_search_keywords
@@ -459,7 +459,7 @@ def pending(
     search.setdefault("time_limit", _PENDING_SECONDS)
     options, cluster = search_options(search), cluster_from(instance)
     summary = pending_summary(cluster.snapshot, options, progress, observer(progress).watch, with_fixes)
-    return Pending(with_notes_and_conditions(summary, cluster.notes))
+    return Pending(with_notes_and_conditions(summary, (*cluster.notes, *baseline_notes(cluster.snapshot))))
 
 
 def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
@@ -526,7 +526,8 @@ def fit(
     conditions = tuple(item for item in conditions if item.cause != CLAIMS_NOT_CREATED)
     conditions += () if ignore_pending else claim_conditions(snapshot, snapshot.pods)
     conditions += tuple(VerdictCondition(cause=doubt, pods=()) for doubt in template.volume_doubts(snapshot))
-    return Fitted(with_notes_and_conditions(answer, (*cluster.notes, *template.notes), conditions))
+    notes = (*cluster.notes, *template.notes, *baseline_notes(snapshot))
+    return Fitted(with_notes_and_conditions(answer, notes, conditions))
 
 
 def _names_file(name: str, snapshot: Snapshot) -> bool:

@@ -35,7 +35,7 @@ from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_string
 from .clusters import disabled_plugin_notes, release, with_release
-from .notes import dict_with_notes, merged_conditions
+from .notes import baseline_notes, dict_with_notes, merged_conditions
 from .results import Simulated
 
 if TYPE_CHECKING:
@@ -117,7 +117,11 @@ def simulate(
             jobs_file.write_bytes(table_content(str(jobs), list(rows())))
     conditions = merged_conditions(scenario_conditions(scenario))
     return Simulated(
-        dict_with_notes(document_of(scenario, runs), scenario.snapshot.notes, conditions),
+        dict_with_notes(
+            document_of(scenario, runs),
+            (*scenario.snapshot.notes, *baseline_notes(scenario.snapshot)),
+            conditions,
+        ),
         tuple(prometheus.metric_rows(runs)),
         rows,
     )

@@ -1,6 +1,9 @@
 """Queued Kueue Workloads on a partly used GPU cluster."""
 
-from collections.abc import Iterator
+import json
+from collections.abc import Iterator, Sequence
+from hashlib import sha256
+from pathlib import Path
 from random import Random
 from typing import Any
 
@@ -14,10 +17,11 @@ from .methods import (
     run_methods,
     with_result_cells,
 )
-from .registry import BenchSpec, Column, register
+from .registry import BenchSpec, Column, Row, register
 
 BLOCK, RACK, HOST, GPU = "example.com/block", "example.com/rack", "kubernetes.io/hostname", "nvidia.com/gpu"
 COHORTS = 4
+RECORDED = Path(__file__).with_name("kueue-recorded.json")
 
 
 def _object(kind: str, name: str, **spec: Any) -> dict[str, Any]:
@@ -80,6 +84,28 @@ def manifests(nodes: int, workloads: int, sliced: float, queues: int = 1) -> Ite
         )
 
 
+def input_hash(nodes: int, workloads: int, sliced: float, queues: int) -> str:
+    """Return a hash of a case's objects, so that a recorded result is never shown for another input."""
+    return sha256(json.dumps(list(manifests(nodes, workloads, sliced, queues))).encode()).hexdigest()[:16]
+
+
+def recorded_pods(case: Row) -> int | None:
+    """Return the number of pods that the real Kueue admitted; None if the case has no record."""
+    key = input_hash(case["nodes"], case["workloads"], case["sliced"], case["queues"])
+    runs = json.loads(RECORDED.read_text(encoding="utf-8"))["runs"]
+    return next((run["admittedPods"] for run in runs if run["inputHash"] == key), None)
+
+
+def table_rows(rows: Sequence[Row]) -> list[dict[str, Any]]:
+    """Add Kueue's recorded result, and the gain over it."""
+    table = with_result_cells(rows)
+    for row in table:
+        real, values = recorded_pods(row), row["raw"]["ours"]["values"]
+        row["kueue"] = "–" if real is None else f"{real:,}"
+        row["gain"] = f"{values['scheduled[priority=0]'] / real - 1:.0%}" if real and values else "–"
+    return table
+
+
 def measure(nodes: int, workloads: int, sliced: float, seconds: float, queues: int = 1) -> dict[str, Any]:
     snapshot = snapshot_of(manifests(nodes, workloads, sliced, queues))
     return {
@@ -97,14 +123,17 @@ Generated nodes with 8 GPUs, in racks of 20 and blocks of 100. About a third of 
 queue asks for more than the rest. Small Workloads require a rack. Large ones require a block, and a share of
 those also a rack for each slice of four pods. The 20 queues, in 4 cohorts, own equal shares of the GPUs, and
 running pods count against them. Their demand follows Zipf's law, so the busiest reach their borrowing limits
-or use up their cohort while others leave quota idle.""",
+or use up their cohort while others leave quota idle.
+
+Greedy is not Kueue. The column Kueue has the pods that the real controller (commit ff69552e) admitted in one
+recorded run, with falling priorities in place of the Workloads' ages. The gain is kubestow's over that.""",
         cases=tuple(
             {"nodes": 1000, "workloads": 100, "sliced": share, "queues": queues, "seconds": 60.0}
             for share, queues in ((0.0, 1), (0.5, 1), (0.0, 20))
         ),
         quick_cases=({"nodes": 8, "workloads": 2, "sliced": 0.5, "queues": 2, "seconds": 0.5},),
         measure=measure,
-        table_rows=with_result_cells,
+        table_rows=table_rows,
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("Workloads", "{workloads}"),
@@ -112,7 +141,10 @@ or use up their cohort while others leave quota idle.""",
             Column("queues", "{queues}"),
             Column("pending pods", "{pending:,}"),
             Column("time, s", "{seconds:g}"),
-            *method_columns(WITHOUT_BASELINE_SOLVERS),
+            *method_columns(WITHOUT_BASELINE_SOLVERS)[:2],
+            Column("Kueue", "{kueue}"),
+            Column("gain", "{gain}"),
+            *method_columns(WITHOUT_BASELINE_SOLVERS)[2:],
         ),
     )
 )

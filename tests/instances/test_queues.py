@@ -266,7 +266,8 @@ OVER_QUOTA = [*TWO_CORES_LEFT, GANG_OF_THREE]
 
 def test_explain_names_the_quota_and_quotes_the_status():
     condition = {"type": "QuotaReserved", "status": "False", "message": "1 more needed"}
-    objects = [*TWO_CORES_LEFT, GANG_OF_THREE | {"status": {"conditions": [condition]}}]
+    later = {"type": "Admitted", "status": "False", "message": "The workload has no reservation"}
+    objects = [*TWO_CORES_LEFT, GANG_OF_THREE | {"status": {"conditions": [condition, later]}}]
     text = str(kubestow.explain(snapshot_of(objects), "new-0"))
     assert "Workload default/new reports: 1 more needed" in text
     assert "its gang of 3 pods needs 3 cpu (any) in ClusterQueue p, whose quota is 3 with 1 in use" in text
