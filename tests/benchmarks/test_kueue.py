@@ -1,6 +1,6 @@
 """The benchmark shows the real Kueue's results only for the inputs on which they were recorded."""
 
-from benchmarks.kueue import KUEUE, recorded_pods
+from kubestow.benchmarks.kueue import KUEUE, recorded_pods
 
 
 def test_every_case_has_a_record_and_another_input_has_none():
