@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from functools import cached_property
+from itertools import chain, filterfalse
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -116,12 +117,14 @@ class _NewJob:
     def preempt(self, free: FreeCapacity, victims: list[Footprint]) -> list[Footprint]:
         """Remove and return the victims that the job needs; none if its system would not evict them."""
         short = [name for name, n in self.footprint.quota.items() if free.usage.exceeded([(name, n)])]
-        candidates = [v for v in victims if self.may_evict(v) and (short or self.shares_a_node(v))]
-        for victim in candidates:
+        elsewhere = filterfalse(self.shares_a_node, victims if short else ())
+        removed, needed, suffice = [], [], False
+        for victim in filter(self.may_evict, chain(filter(self.shares_a_node, victims), elsewhere)):
             free.take(victim, -1)
-        needed = []
-        suffice = self.fits_as_planned(free)
-        for victim in sorted(candidates, key=self.shares_a_node):
+            removed.append(victim)
+            if suffice := self.fits_as_planned(free):
+                break
+        for victim in reversed(removed):
             free.take(victim)
             if suffice and not self.fits_as_planned(free):
                 free.take(victim, -1)
