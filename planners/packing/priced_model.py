@@ -41,7 +41,6 @@ if TYPE_CHECKING:
     from ...solver.arrays.costs import Cost
     from ...solver.arrays.counters import DomainCounter
     from ...solver.arrays.model import ArrayModel
-    from ...solver.arrays.shares import Shares
 
 NEW_NODES_TIER: Final = "nodes"
 """The tier that counts the nodes bought."""
@@ -297,7 +296,7 @@ class PricedModel:
             overcommitted=overcommitted,
             mask_of_class=mask_of_class,
             node_masks=node_masks,
-            shares=self._shared_devices(),
+            devices=base.devices.on_nodes(self.choice.nodes, len(self.groups)),
             keys=keys,
             counters=[self._copy_counter(counter, keys, key_of) for counter in base.counters],
             gangs=self._copy_gangs(keys, key_of),
@@ -345,18 +344,6 @@ class PricedModel:
         of_pods = [new_index[index] for index in self._base.mask_of_class.tolist()]
         of_placeholders = [distinct.index_of(self._mask_of(group)) for group in self.groups]
         return np.array(of_pods + of_placeholders, dtype=np.int64), distinct.masks
-
-    def _shared_devices(self) -> Shares:
-        """Copy the devices that pods share (*cards*) onto the nodes of the model. Placeholders use none."""
-        shares, nodes = self._base.shares, self.choice.nodes
-        zeros = np.zeros(len(self.groups), dtype=np.int64)
-        return replace(
-            shares,
-            cards={k: shares.cards[n] for k, n in enumerate(nodes.tolist()) if n in shares.cards},
-            free=shares.free[nodes],
-            amount_per_card=np.append(shares.amount_per_card, zeros),
-            n_cards=np.append(shares.n_cards, zeros),
-        )
 
     def _topology_keys(self) -> tuple[TopologyKeys, list[int]]:
         """Return the model's topology keys, and the new number of each key of the base model.

@@ -147,7 +147,7 @@ def build_counters(problem: Problem, keys: TopologyKeys) -> list[DomainCounter]:
 
 
 def follower_counters(problem: Problem, leaders: Mapping[int, int]) -> Iterator[DomainCounter]:
-    """Keep the pods that use one claim on the node of their leader; see `shares`."""
+    """Keep the pods that use one claim on the node of their leader; see `device_model.model`."""
     for followers, leader in leaders.items():
         assert problem.devices is not None
         necessary = problem.classes[leader].pod in problem.devices.exchangeable_leaders

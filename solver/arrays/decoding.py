@@ -3,8 +3,8 @@
 Decoding passes every binding through the framework's filters, since the model omits some rules. A class is
 *pinned* if the search left its pods as they are in an earlier plan.
 
-An *item* is a pod of the model: the pending pods come first, and then the victims. A pod that shares devices
-(`shares`) also has *cards*, a bit mask of the devices that it uses on its node.
+An *item* is a pod of the model: the pending pods come first, and then the victims. Its *cards* are its choice
+of devices (`device_model.choices`).
 """
 
 from __future__ import annotations
@@ -15,14 +15,15 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
+from ..device_model.choices import Choices
 from ..ordering.deferring import apply_with_retries
 from ..plans.apply import unallocated_claims
+from .capacities import capacities_of
 from .counters import Rule
 from .model import OUT, Assignment
-from .shares import charged_claims
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools, Ints
@@ -41,11 +42,12 @@ def assignment_of(model: ArrayModel, plan: Outcome) -> Assignment:
     node_of[list(plan.victims)] = OUT
     nodes = node_of[model.pods]  # `State` also has -1, which is `OUT`, for a pod without a node
     cards = np.zeros_like(nodes)
-    for item in model.items_of(list(model.shares.requests)):
-        assert problem.devices is not None
-        [claim] = charged_claims(problem.devices, int(model.pods[item]))  # `shares` supports only one claim
-        if nodes[item] != OUT and claim in plan.allocations:
-            cards[item] = model.shares.cards_of(int(nodes[item]), plan.allocations[claim])
+    if model.devices.slots:
+        choices = Choices(problem, model.devices)
+        for item in model.items_of(list(model.devices.slots)):
+            if (node := nodes.item(item)) != OUT:
+                cls, pod = model.item_class.item(item), model.pods.item(item)
+                cards[item] = choices.choice_of(cls, pod, node, plan.allocations)
     return Assignment(nodes, cards)
 
 
@@ -70,11 +72,23 @@ def decode(model: ArrayModel, assignment: Assignment, pinned: Bools, base: Outco
     allocations: dict[str, Allocation] = {
         k: devices for k, devices in base.allocations.items() if k in claims
     }
-    for cls, pod, node, cards in _bindings(model, assignment, pinned):
-        moves.append(Bind(pod, node))
-        if cards:
-            allocations |= model.shares.allocation(problem, cls, pod, node, cards)
-    return apply_with_retries(cluster, moves, allocations)
+    bindings = list(_bindings(model, assignment, pinned))
+    moves += [Bind(pod, node) for _, pod, node, _ in bindings]
+    return apply_with_retries(cluster, moves, with_chosen_devices(model, assignment, bindings, allocations))
+
+
+def with_chosen_devices(
+    model: ArrayModel,
+    assignment: Assignment,
+    bindings: Iterable[tuple[int, int, int, int]],
+    allocations: dict[str, Allocation],
+) -> dict[str, Allocation]:
+    """Add the allocations of some (class, pod, node, cards) of an assignment to those of its other pods."""
+    if not model.devices.slots:
+        return allocations
+    n_present = np.bincount(model.item_class[assignment.nodes != OUT], minlength=len(model.class_size))
+    choices = Choices(model.problem, model.devices)
+    return allocations | choices.allocations(bindings, n_present[model.n_pod_classes :], allocations.values())
 
 
 def _bindings(
@@ -82,12 +96,16 @@ def _bindings(
 ) -> Iterator[tuple[int, int, int, int]]:
     """Yield the class, pod, node and cards of each binding, taking the pods of a class in queue order.
 
-    Pods with device alternatives come last. The model reserves their smallest alternative, but the allocator
-    gives them the first that fits, which could take another pod's devices.
+    The allocator chooses the devices of claims that the model omits, and could take those of another pod. So
+    their pods come last.
     """
     problem, classes = model.problem, model.item_class
     items = np.flatnonzero((assignment.nodes != OUT) & (classes < model.n_pod_classes) & ~pinned[classes])
-    is_last = np.array([has_alternatives(problem, cls.pod) for cls in problem.classes], dtype=np.bool_)
+    is_last = np.zeros(model.n_pod_classes, dtype=np.bool_)
+    if model.devices.slots:
+        is_last[list(capacities_of(problem).uncounted - model.devices.complete)] = True
+    else:  # the numbers of devices allow for the smallest alternative
+        is_last[:] = [has_alternatives(problem, cls.pod) for cls in problem.classes]
     priority = np.array([cls.priority for cls in problem.classes], dtype=np.int64)
     classes, nodes = classes[items], assignment.nodes[items]
     ranks = round_robin_ranks(model, assignment.nodes)[items]

@@ -2,8 +2,8 @@
 
 Its classes are the problem's C pod classes followed by its V victim classes. Its I *items* are their pods,
 class by class. A solution gives each item a node or `OUT`, which means that a pending pod is unscheduled or a
-victim is evicted. There are N nodes and D capacity dimensions (see `capacities`). A *card* is a device that
-pods share (see `shares`).
+victim is evicted. There are N nodes and D capacity dimensions (see `capacities`).
+`solver.device_model` describes the devices.
 """
 
 from __future__ import annotations
@@ -19,10 +19,10 @@ from ...framework.definitions import names
 from ...framework.rules.affinity import required_affinity
 from ...framework.rules.spread import hard_constraints
 from ...models.checkpoints import with_checkpoints
+from ..device_model.model import DeviceModel, build_device_model, no_devices
 from .capacities import capacities_of
 from .counters import DomainCounter, TopologyKeys, build_counters, follower_counters
 from .gangs import Gangs, build_gangs
-from .shares import Shares, build_shares, no_shares
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -35,7 +35,7 @@ OUT: Final = -1
 
 
 class Assignment(NamedTuple):
-    """A solution: for each item, its node and a bit mask of the cards that it uses there (both int64[I])."""
+    """For each item, its node and its choice of devices there (`device_model.choices`; both int64[I])."""
 
     nodes: Ints
     cards: Ints
@@ -70,8 +70,7 @@ class ArrayModel:
     victim_node : int64[C + V]
         The node of a victim class; `OUT` for a pod class.
     demand : int64[C + V, D]
-        The capacity that one pod uses, or frees if it is evicted. If there are cards, the last dimension is
-        the total over a node's cards.
+        The capacity that one pod uses, or frees if it is evicted.
     capacity : int64[N, D]
         Free capacity once all victims have left.
     overcommitted : bool[N, D]
@@ -79,8 +78,8 @@ class ArrayModel:
         overstates what evictions free.
     mask_of_class : int64[C]
         For each pod class, the index in `node_masks` of its feasible nodes.
-    shares : Shares
-        The cards, and what each class takes of them.
+    devices, total_dimensions
+        The devices, and the dimension of each of their totals.
     keys, counters
         The partitions of the nodes into topology domains, and the constraints between pods over them.
     gangs, costs
@@ -97,7 +96,8 @@ class ArrayModel:
     overcommitted: Bools
     mask_of_class: Ints
     node_masks: Sequence[Bools]
-    shares: Shares
+    devices: DeviceModel
+    total_dimensions: Sequence[int]
     keys: TopologyKeys
     counters: Sequence[DomainCounter]
     gangs: Gangs
@@ -139,16 +139,19 @@ class ArrayModel:
 def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = True) -> ArrayModel:
     """Build the model of a problem whose amounts fit in 64 bits, optionally without groups and shares."""
     capacities = capacities_of(problem)
-    shares = build_shares(problem) if groups_and_shares else no_shares(problem)
+    devices = build_device_model(problem) if groups_and_shares else no_devices(problem)
     victims = problem.victim_table
     size = np.concatenate((np.array([c.size for c in problem.classes], dtype=np.int64), victims.sizes))
     victim_node = np.concatenate((np.full(len(problem.classes), OUT), victims.nodes))
     demand = np.vstack((capacities.demand, capacities.release))
     free = capacities.free.T  # by node and dimension
-    if shares.cards:  # add a dimension with the total over a node's cards
-        of_pods, of_victims = shares.amount_per_card * shares.n_cards, shares.release.sum(axis=1)
-        total = np.concatenate((of_pods, of_victims))
-        demand, free = np.column_stack((demand, total)), np.column_stack((free, shares.free.sum(axis=1)))
+    total_dimensions = []
+    for total in devices.totals:
+        amounts = np.append(total.demand[devices.shape_of], total.release)
+        is_implied = (demand == amounts[:, None]).all(axis=0) & (free <= total.free[:, None]).all(axis=0)
+        total_dimensions.append(int(np.append(is_implied, True).argmax()))
+        if not is_implied.any():
+            demand, free = np.column_stack((demand, amounts)), np.column_stack((free, total.free))
     capacity = np.maximum(free, 0)
     is_victim = victim_node != OUT
     np.add.at(capacity, victim_node[is_victim], demand[is_victim] * size[is_victim, None])
@@ -168,9 +171,10 @@ def build_model(problem: Problem, costs: Costs, *, groups_and_shares: bool = Tru
         overcommitted=free < 0,
         mask_of_class=np.array(region, dtype=np.int64),
         node_masks=regions.masks,
-        shares=shares,
+        devices=devices,
+        total_dimensions=total_dimensions,
         keys=keys,
-        counters=[*build_counters(problem, keys), *follower_counters(problem, shares.leaders)],
+        counters=[*build_counters(problem, keys), *follower_counters(problem, devices.leaders)],
         gangs=build_gangs(problem, keys) if groups_and_shares else Gangs(),
         costs=costs,
     )

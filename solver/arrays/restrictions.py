@@ -19,17 +19,19 @@ if TYPE_CHECKING:
 
 def for_local_search(model: ArrayModel) -> ArrayModel:
     """Return a round's model for local search; it has the same classes and dimensions."""
+    if (devices := model.devices).unused.any():  # it deallocates no claim
+        model = replace(model, devices=replace(devices, free=devices.free - devices.unused))
     return _within_rights(_with_whole_claims(model))
 
 
 def _with_whole_claims(model: ArrayModel) -> ArrayModel:
     """Make a gang of the victims that use one claim. If they are in different gangs, they release nothing."""
     first, gangs = model.n_pod_classes, list(model.gangs.gangs)
-    holders = [[first + victim for victim in holding.victims] for holding in model.shares.holdings]
+    holders = [[first + victim for victim in victims] for victims in model.devices.holders]
     if not (shared := [classes for classes in holders if model.class_size[classes].sum() > 1]):
         return model
     gang_of = {k: number for number, gang in enumerate(gangs) for k in gang.leaves[0].classes}
-    release = model.shares.release.copy()
+    release = model.devices.release.copy()
     for classes in shared:
         numbers = {gang_of.get(k) for k in classes}
         if len(numbers) > 1 or not model.gangs.running_members.isdisjoint(classes):
@@ -38,7 +40,7 @@ def _with_whole_claims(model: ArrayModel) -> ArrayModel:
             gang_of.update(dict.fromkeys(classes, len(gangs)))
             gangs.append(Gang(int(model.class_size[classes].sum()), [Leaf(classes)]))
     return replace(
-        model, gangs=replace(model.gangs, gangs=gangs), shares=replace(model.shares, release=release)
+        model, gangs=replace(model.gangs, gangs=gangs), devices=replace(model.devices, release=release)
     )
 
 
@@ -65,7 +67,7 @@ def _within_rights(model: ArrayModel) -> ArrayModel:
         model,
         demand=demand,
         capacity=capacity,
-        shares=replace(model.shares, release=np.zeros_like(model.shares.release), holdings=()),
+        devices=replace(model.devices, release=np.zeros_like(model.devices.release)),
         mask_of_class=np.array(mask_of_class, dtype=np.int64),
         node_masks=masks.masks,
     )

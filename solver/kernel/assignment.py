@@ -1,7 +1,7 @@
 """The basic changes of local search: put an item on a node or take it out, and undo that.
 
 An *item* is a pod that the search decides on, and it is *absent* if it is on no node. Capacity has one
-dimension for each resource, and then one for each *card*, a device that pods share. A node may be overloaded
+dimension for each resource, and then one for each *meter* of a node's devices. A node may be overloaded
 for a while, at a penalty. `search_state` describes the arrays `s` and the other terms.
 
 `cost` has an entry for each tier, from 1 on; entry `HARD`, 0, counts the breaches of hard limits. Among plans
@@ -17,6 +17,7 @@ from __future__ import annotations
 from typing import Final
 
 from .counters import blocking_counter, count_class
+from .device_options import added_overload, choose_cards, write_load
 from .items import (
     class_on,
     domain_list_of,
@@ -29,10 +30,8 @@ from .items import (
 )
 from .preferences import count_preferences
 from .search_state import (
-    ANY_CARDS,
     BUDGET,
     BUDGET_USE,
-    CARDS,
     COST_AMOUNT,
     COST_TIER,
     FOOTPRINT_CHANGE,
@@ -67,34 +66,6 @@ from .search_state import (
 _FOOTPRINT_TOLERANCE: Final = 1e-9
 
 
-def _added_overload(free: float, added: float) -> float:
-    """Return by how much a dimension's overload grows if load is added to its `free` capacity."""
-    return min(free, 0.0) - min(free - added, 0.0)
-
-
-def choose_cards(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
-    """Choose the cards of a node that a pod overloads least, and return the penalty for that overload.
-
-    Ties go to the card with the least free capacity. The load of the item `leaving` counts as free; `NONE`
-    has no load. The chosen cards are stored as a bit mask in the scalar `CARDS`.
-    """
-    chosen_mask = 0
-    total_penalty = 0.0
-    for _ in range(s.share_count[cls]):
-        best_bit, best_penalty, best_free = 0, 1e300, 0.0
-        for d in range(s.first_card, s.free.shape[1]):
-            bit = 1 << (d - s.first_card)
-            free = s.free[node, d] + s.load[leaving, d]
-            penalty = s.overload_penalty[node, d] * _added_overload(free, s.share[cls])
-            better = penalty < best_penalty or (penalty == best_penalty and free < best_free)
-            if better and (chosen_mask & bit) == 0:
-                best_bit, best_penalty, best_free = bit, penalty, free
-        chosen_mask |= best_bit
-        total_penalty += best_penalty
-    s.scalars[CARDS] = chosen_mask
-    return total_penalty
-
-
 def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float:
     """Return the change in overload penalty plus footprint if a pod enters a node and another leaves it.
 
@@ -102,21 +73,21 @@ def overload_change(s: SearchArrays, node: int, cls: int, leaving: int) -> float
     index, that selects the row of zeros at the end of `demand` and `load`.
     """
     change = 0.0
-    for d in range(s.free.shape[1]):
+    for d in range(s.end_of_meters[node]):
         added = s.demand[cls, d] - s.load[leaving, d]
-        penalty = s.overload_penalty[node, d] * _added_overload(s.free[node, d], added)
+        penalty = s.overload_penalty[node, d] * added_overload(s.free[node, d], added)
         change += penalty + s.dual_price[node, d] * added
-    if s.share_count[cls]:
+    if s.shape[cls]:
         change += choose_cards(s, node, cls, leaving)
     return change
 
 
 def fits(s: SearchArrays, cls: int, node: int) -> bool:
     """Whether a node has the capacity for a pod."""
-    for d in range(s.free.shape[1]):
+    for d in range(s.end_of_meters[node]):
         if s.free[node, d] < s.demand[cls, d]:
             return False
-    return s.share_count[cls] == 0 or choose_cards(s, node, cls, NONE) == 0
+    return s.shape[cls] == 0 or choose_cards(s, node, cls, NONE) == 0
 
 
 def passes_static_filters(s: SearchArrays, item: int, node: int) -> bool:
@@ -214,12 +185,12 @@ def _set_absent(s: SearchArrays, item: int, sign: int) -> None:
             s.cost[tier] += 1 if is_empty else -1
 
 
-def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
+def add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
     """Add an item's load to a node (1) or remove it (-1), and update the list of overloaded nodes."""
     n_exceeded = 0
-    for d in range(s.free.shape[1]):
+    for d in range(s.end_of_meters[node]):
         added = sign * s.load[item, d]
-        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * _added_overload(s.free[node, d], added)
+        s.totals[TOTAL_OVERLOAD] += s.initial_penalty[d] * added_overload(s.free[node, d], added)
         s.totals[FOOTPRINT_CHANGE] += s.dual_price[node, d] * added
         s.free[node, d] -= added
         n_exceeded += int(s.free[node, d] < 0)
@@ -237,7 +208,7 @@ def _add_load(s: SearchArrays, item: int, node: int, sign: int) -> None:
 
 def _leave_node(s: SearchArrays, item: int, node: int) -> None:
     """Remove an item from a node's load, list and counters."""
-    _add_load(s, item, node, -1)
+    add_load(s, item, node, -1)
     s.next[s.previous[item]] = s.next[item]
     s.previous[s.next[item]] = s.previous[item]
     count_class(s, class_on(s, item, node), node, -1)
@@ -250,15 +221,8 @@ def _leave_node(s: SearchArrays, item: int, node: int) -> None:
 def _enter_node(s: SearchArrays, item: int, node: int, cards: int) -> int:
     """Add an item to a node's load, list and counters; return the cards that it uses."""
     cls = class_on(s, item, node)
-    if cards == ANY_CARDS and s.share_count[cls]:
-        choose_cards(s, node, cls, NONE)
-        cards = s.scalars[CARDS]
-    for d in range(s.first_card):
-        s.load[item, d] = s.demand[cls, d]
-    for d in range(s.first_card, s.free.shape[1]):
-        uses_card = (cards >> (d - s.first_card)) & 1
-        s.load[item, d] = s.demand[cls, d] + (s.share[cls] if uses_card else 0.0)
-    _add_load(s, item, node, 1)
+    cards = write_load(s, item, cls, node, cards)
+    add_load(s, item, node, 1)
     head = list_head(s, node, STAYING_VICTIMS if is_victim(s, item) else NEW_PODS)
     s.previous[item], s.next[item] = head, s.next[head]
     s.previous[s.next[head]] = item

@@ -7,7 +7,7 @@ is that of the empty node, on which every victim is evicted, minus the pattern's
 `knapsack_items` lists the items. `knapsack_bounds` merges the capacity dimensions into one *surrogate*
 dimension, in which each item has a `SIZE`, and bounds the profit. `knapsack_search` branches. If the
 search stops at its `work` limit, a bound takes the place of the optimum, so the result is valid either way.
-On a node with shared devices, `card_search` finds the pattern.
+On a node with cards, `card_search` finds the pattern.
 
 `_price_pod` prices the simpler linear form, whose columns place single pods. `master_state` describes the
 arrays `m`, and defines *block* and *node rule*.
@@ -26,17 +26,21 @@ from .knapsack_items import (
     mark_constrained,
     round_capacity,
     sample_items,
-    sharing_variable,
 )
 from .knapsack_search import ROUNDING, branch_and_bound
 from .master import enter_column, price_on_all_types, random_below, update_block_cost, variable_price, wrap
 from .master_state import (
+    ALL_COPIES,
     BEST_LENGTH,
+    BUNDLED,
+    COPIES,
     NEW_COLUMNS,
     PATTERN_COUNT,
     PATTERN_VARIABLE,
     PROFIT,
+    REQUEST,
     SIZE,
+    VARIABLE,
     WORK,
     MasterArrays,
 )
@@ -47,6 +51,8 @@ from .search_state import NONE
 _WORK_PER_PRICE: Final = 5
 # The work of a first search, whose pattern rules out many items.
 _FIRST_SEARCH_WORK: Final = 500
+# The most work on packing the pods of a given pattern.
+_PACKING_WORK: Final = 30_000
 # A search without a bound starts with about this many pending pods.
 _MAX_SORTED: Final = 400
 # After the first search it keeps about this many or, at random, twice or four times as many.
@@ -151,36 +157,54 @@ def _solve_knapsack(
     return profit, gap if gap > m.tolerance else 0.0
 
 
-def _has_shares(m: MasterArrays, n_items: int) -> bool:
+def _has_requests(m: MasterArrays, n_items: int) -> bool:
     """Whether a pending pod among the items needs a card."""
-    largest = 0.0
-    for item in range(n_items if m.card_free.shape[1] else 0):
-        largest = max(largest, m.share[sharing_variable(m, item)])
-    return largest > 0
+    has_requests = False
+    for item in range(n_items if len(m.card_gain) else 0):
+        has_requests |= m.items[item, REQUEST] > 0
+    return has_requests
+
+
+def _pack_best_pattern(
+    m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, max_profit: float, work: int
+) -> float:
+    """Reduce `best_pattern` to the pods that fit the cards; return its profit, or else `profit_to_beat`."""
+    for variable in m.best_pattern[: m.scalars[BEST_LENGTH]]:
+        m.in_pattern[variable] += 1
+    count = 0
+    for item in range(n_items):
+        if m.in_pattern[m.items[item, VARIABLE]] and not m.items[item, BUNDLED]:
+            m.order[count], m.items[item, ALL_COPIES] = item, m.items[item, COPIES]
+            m.items[item, COPIES] = min(m.in_pattern[m.items[item, VARIABLE]], m.items[item, COPIES])
+            count += 1
+    for variable in m.best_pattern[: m.scalars[BEST_LENGTH]]:
+        m.in_pattern[variable] = 0
+    m.scalars[BEST_LENGTH] = 0
+    profit, _ = search_cards(m, node_type, count, profit_to_beat, max_profit, min(work, _PACKING_WORK))
+    for item in m.order[:count]:
+        m.items[item, COPIES] = m.items[item, ALL_COPIES]
+    return profit
 
 
 def _solve_with_cards(
     m: MasterArrays, node_type: int, n_items: int, profit_to_beat: float, work: int, needs_bound: bool
 ) -> tuple[float, float]:
-    """Like `_solve_knapsack`, which adds up the cards, and so gives only a bound here."""
-    bound = math.inf
-    if needs_bound:
-        profit, gap = _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
-        bound, m.scalars[BEST_LENGTH] = profit + gap, 0
-        if bound <= profit_to_beat:
-            return profit_to_beat, 0.0
-    else:
-        round_capacity(m, node_type, n_items)
-        solve_lp(m, n_items)
+    """Like `_solve_knapsack`. That adds up the cards, which gives a bound and often a pattern that fits."""
+    max_profit, gap = _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
+    bound, known_profit = max_profit + gap if needs_bound else 1e300, profit_to_beat
+    if max_profit > profit_to_beat:
+        profit_to_beat = _pack_best_pattern(m, node_type, n_items, profit_to_beat, max_profit, work)
+    if profit_to_beat >= (max_profit + gap) * (1 - ROUNDING / 4):
+        return profit_to_beat, 0.0
     count = _keep_candidates(m, n_items, linear_bound(m, n_items)[0] - profit_to_beat)
     sort_by_efficiency(m, count)
     mark_constrained(m, node_type, count)
     count = drop_dominated(m, node_type, count, work)
     if not needs_bound:
         count = sample_items(m, count, _SAMPLE_SIZE >> random_below(m, 2))
-    profit, card_bound = search_cards(m, node_type, count, profit_to_beat, work)
-    if card_bound == math.inf:
-        return _solve_knapsack(m, node_type, n_items, profit_to_beat, work, needs_bound)
+    profit, card_bound = search_cards(m, node_type, count, profit_to_beat, bound, work)
+    if card_bound == math.inf and profit == known_profit:
+        return _solve_knapsack(m, node_type, n_items, profit, work, needs_bound)
     gap = min(bound, card_bound) - profit
     return profit, gap if gap > m.tolerance else 0.0
 
@@ -191,7 +215,7 @@ def _price_node(m: MasterArrays, node_type: int, work: int, needs_bound: bool) -
     n_items, empty_cost = collect_items(m, node_type, needs_bound)
     known_profit = empty_cost - m.block_cost[node_type]  # of the cheapest known column
     m.scalars[BEST_LENGTH] = 0
-    if _has_shares(m, n_items):
+    if _has_requests(m, n_items):
         profit, gap = _solve_with_cards(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)
     else:
         profit, gap = _solve_knapsack(m, node_type, n_items, max(known_profit, 0.0), work, needs_bound)

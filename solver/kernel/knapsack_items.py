@@ -17,9 +17,17 @@ from .master_state import (
     CAPACITY,
     CONSTRAINED,
     COPIES,
+    END_OF_OPTIONS,
+    FIRST_OPTION,
     FREE,
+    MAY_REPEAT,
+    N_PARTS,
+    OPTION_CARD,
+    OPTION_USE,
     PATTERN_VARIABLE,
     PROFIT,
+    REQUEST,
+    REQUEST_COPIES,
     SAMPLE_SIZE,
     TAKEN,
     UNIT,
@@ -50,7 +58,13 @@ def _write_item(m: MasterArrays, item: int, variable: int, node_type: int, copie
     m.items[item, BUNDLED] = bundled
     m.items[item, TAKEN] = 0
     m.item_values[item, PROFIT] = n_pods * m.profit[variable] + (m.profit[supporter] if bundled else 0.0)
-    fits = copies > 0
+    # In a bundle, only one pod's devices are packed.
+    shape = m.shape[supporter] if bundled and m.shape[variable] == 0 else m.shape[variable]
+    request = m.items[item, REQUEST] = m.request_of[m.layout[node_type], shape]
+    m.items[item, N_PARTS] = max(m.requests[request, REQUEST_COPIES], m.n_holdings[variable], 1)
+    fits = copies > 0 and (
+        request == 0 or m.requests[request, FIRST_OPTION] < m.requests[request, END_OF_OPTIONS]
+    )
     for d in range(m.demand.shape[1]):
         m.item_demand[item, d] = n_pods * m.demand[variable, d] + (m.demand[supporter, d] if bundled else 0.0)
         fits &= m.item_demand[item, d] <= m.capacity[node_type, d]
@@ -164,24 +178,36 @@ def mark_constrained(m: MasterArrays, node_type: int, count: int) -> None:
         add_item_to_rules(m, item, node_type, -m.items[item, COPIES])
 
 
-def sharing_variable(m: MasterArrays, item: int) -> int:
-    """Return the variable whose cards an item needs. In a bundle, only one pod's are counted."""
-    variable = m.items[item, VARIABLE]
-    is_supporter = m.items[item, BUNDLED] > 0 and m.share_count[variable] == 0
-    return int(m.supporter[variable] if is_supporter else variable)
+def _fits_in_place_of(m: MasterArrays, new: int, old: int) -> bool:
+    """Whether a request can take another's devices: each option is within the other's at its position."""
+    if new == 0 or new == old:
+        return True
+    first, other_first = m.requests[new, FIRST_OPTION], m.requests[old, FIRST_OPTION]
+    n_options = m.requests[old, END_OF_OPTIONS] - other_first
+    if (
+        m.requests[new, REQUEST_COPIES] > m.requests[old, REQUEST_COPIES]
+        or m.requests[new, MAY_REPEAT] < m.requests[old, MAY_REPEAT]
+        or m.requests[new, END_OF_OPTIONS] - first < n_options
+    ):
+        return False
+    for k in range(n_options):
+        use, other_use = m.options[first + k, OPTION_USE], m.options[other_first + k, OPTION_USE]
+        is_within = m.options[first + k, OPTION_CARD] == m.options[other_first + k, OPTION_CARD]
+        for meter in range(m.use_amounts.shape[1]):
+            is_within &= m.use_amounts[use, meter] <= m.use_amounts[other_use, meter]
+        if not is_within:
+            return False
+    return True
 
 
 def _dominates(m: MasterArrays, other: int, item: int) -> bool:
     """Whether `other` can replace `item` in any pattern: no less profit, no more demand, no further rule."""
     if m.item_values[other, PROFIT] < m.item_values[item, PROFIT]:
         return False
-    new, old = sharing_variable(m, other), sharing_variable(m, item)
-    # A victim has no `share`, since it cannot take the cards of another pod.
-    no_larger = m.share_count[new] == 0 or (
-        0 < m.share[new] <= m.share[old] and m.share_count[new] <= m.share_count[old]
-    )
+    no_larger = m.n_holdings[m.items[other, VARIABLE]] == 0  # a victim cannot take another pod's devices
     for d in range(m.demand.shape[1]):
         no_larger &= m.item_demand[other, d] <= m.item_demand[item, d]
+    no_larger = no_larger and _fits_in_place_of(m, m.items[other, REQUEST], m.items[item, REQUEST])
     if not (no_larger and m.items[other, CONSTRAINED]):
         return bool(no_larger)
     is_one_pod = m.items[other, BUNDLED] == 0

@@ -50,7 +50,9 @@ PATTERN_VARIABLE, PATTERN_COUNT = range(2)  # `pattern` and `new_pattern`
 RULE, MATCHES, CARRIES = range(3)  # `rules`; the last two hold 0 or 1
 FIXED_RULE, FIXED_MATCHING = range(2)  # `fixed_counts`
 MATCHING, CARRIERS = range(2)  # `rule_counts`
-HOLDING, HOLDING_CARD, HOLDER = range(3)  # `holders`
+HOLDING, HOLDING_CARD, HOLDER, HOLDING_USE, HOLDING_PODS = range(5)  # `holders`
+FIRST_OPTION, END_OF_OPTIONS, REQUEST_COPIES, MAY_REPEAT = range(4)  # `requests`
+OPTION_CARD, OPTION_USE = range(2)  # `options`
 
 # Columns of `items`. An *item* of the knapsack is a kind of pod, or a *bundle*: some pods together with the
 # pod that their affinity needs on the node.
@@ -62,7 +64,10 @@ LP_STATUS: Final = 4  # in the knapsack's LP: 1 at the lower bound, -1 at the up
 CONSTRAINED: Final = 5  # 1 if a node rule may limit the item
 CODE: Final = 6  # what one copy adds to a pattern's code, a number that identifies its use of the node
 PARTS: Final = 7  # its entries in the current pattern (`card_entries`)
-N_ITEM_COLUMNS: Final = 8
+REQUEST: Final = 8  # its row of `requests`
+N_PARTS: Final = 9  # the entries that make up one copy
+ALL_COPIES: Final = 10  # `COPIES`, while a search has lowered that
+N_ITEM_COLUMNS: Final = 11
 
 # Columns of `item_values`. Size is the demand as one number, and efficiency is the profit per size.
 PROFIT, SIZE, EFFICIENCY, N_VALUE_COLUMNS = range(4)
@@ -77,14 +82,17 @@ DUAL: Final = 3  # its dual value in the knapsack's LP
 BASIC_VALUE: Final = 4  # by row of that LP: the value of the basic variable
 DIRECTION: Final = 5  # by row of that LP: how fast that value falls as the entering variable rises
 SHORTAGES: Final = 6  # how often it ran out in `card_search`
-N_DIMENSION_ROWS: Final = 7
+PREPAID: Final = 7  # what `FREE` has been charged there for parts that are still missing
+N_DIMENSION_ROWS: Final = 8
 
 # Columns of `entries` and `entry_values` (`card_entries`). A declined entry leads to its `ENTRY_SKIP`. The
-# search records the decision before it, whether it is taken, and the bound of the branch still to be tried.
-ENTRY_ITEM, ENTRY_CARD, ENTRY_SKIP, ENTRY_PREVIOUS, ENTRY_TAKEN, N_ENTRY_COLUMNS = range(6)
-ENTRY_AMOUNT, ENTRY_PROFIT, ENTRY_OTHER_BOUND, N_ENTRY_VALUES = range(4)
-# Rows of `by_card`: the capacity without victims, what the pattern leaves of it, and the gain from new pods.
-CARD_CAPACITY, CARD_FREE, CARD_GAIN, N_CARD_ROWS = range(4)
+# entries of a victim that holds several cards alone have an `ENTRY_ORDINAL`. The search records the decision
+# before an entry, whether it is taken, its card's state before, and the bound of the untried branch.
+ENTRY_ITEM, ENTRY_CARD, ENTRY_USE, ENTRY_SKIP, ENTRY_ORDINAL = range(5)
+ENTRY_PREVIOUS, ENTRY_TAKEN, ENTRY_STATE, N_ENTRY_COLUMNS = range(5, 9)
+ENTRY_PROFIT, ENTRY_OTHER_BOUND, N_ENTRY_VALUES = range(3)
+# Rows of `by_card`: the state without victims, and with the current pattern.
+FIRST_STATE, STATE, N_CARD_ROWS = range(3)
 
 # Columns of `visited`: the search that wrote the entry, the code of a pattern, and how far in the order
 # of the items the search had come.
@@ -120,14 +128,19 @@ class MasterArrays(NamedTuple):
     # A pod's affinity may need another pending pod, its *supporter*, on the same node.
     supporter: IntVector  # [J]: the supporter's variable, or NONE
     region_without_supporter: IntVector  # [J]: the row of `allowed` where running pods satisfy that affinity
-    # The shared devices, as in `solver.node_relaxation.bins`.
-    share: FloatVector
-    share_count: IntVector
-    card_free: FloatMatrix
+    # The devices, as in `solver.node_relaxation.bins`.
+    layout: IntVector
+    shape: IntVector
+    request_of: IntMatrix
+    requests: IntMatrix
+    options: IntMatrix
+    n_holdings: IntVector
     holders: RowLists
-    holding_amount: FloatVector
-    card_unit: float
-    may_repeat_card: bool
+    n_cards: IntVector
+    card_capacity: FloatMatrix
+    card_state: IntMatrix
+    use_amounts: FloatMatrix
+    successor: IntMatrix
 
     # The dual values, each float[R]. `master` explains how they relate.
     penalty: FloatVector  # the weight of a row's squared violation; 0 keeps its dual value constant
@@ -189,5 +202,7 @@ class MasterArrays(NamedTuple):
     rule_counts: IntMatrix  # [rules, 2]: the matching pods and the carriers on the node
     entries: IntMatrix
     entry_values: FloatMatrix
-    by_card: FloatMatrix  # float[N_CARD_ROWS, cards + 1]
-    card_profit: FloatMatrix  # float[cards, levels]: a bound on a card's profit, by its free capacity
+    by_card: IntMatrix  # [N_CARD_ROWS, cards + 1]
+    card_free: FloatMatrix  # float[cards + 1, meters]: what the current pattern leaves
+    card_gain: FloatVector  # float[cards]: a card's gain from new pods
+    card_profit: FloatMatrix  # float[cards, states]: a bound on a card's profit

@@ -29,10 +29,9 @@ from numba.extending import (
 
 from ...framework.loops.types import SAMPLE_BY_TYPE
 from .assignment import fits, overload_change, passes_static_filters
-from .card_entries import n_parts
 from .counters import blocks_domain, is_in_zones
+from .device_options import added_overload
 from .items import class_on, random_below
-from .knapsack_items import sharing_variable
 from .master import column_cost, dual_value, row_of, variable_price
 from .master import random_below as master_random_below
 from .master_state import MasterArrays
@@ -44,7 +43,7 @@ from .tables import EMPTY_VALUE_BY_TYPE
 # Inlining these is worth its compile time.
 _INLINED: Final[frozenset[object]] = frozenset(
     {random_below, master_random_below, class_on, overload_change, fits, passes_static_filters, row_of}
-    | {column_cost, dual_value, variable_price, blocks_domain, is_in_zones, sharing_variable, n_parts}
+    | {column_cost, dual_value, variable_price, blocks_domain, is_in_zones, added_overload}
 )
 
 

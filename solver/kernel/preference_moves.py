@@ -14,7 +14,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from .assignment import (
-    choose_cards,
     commit_or_undo,
     fits,
     limit_to_current_cost,
@@ -22,6 +21,7 @@ from .assignment import (
     overload_change,
     passes_static_filters,
 )
+from .device_options import choose_cards
 from .items import (
     class_on,
     first_item,
@@ -74,7 +74,7 @@ def _fits_instead(s: SearchArrays, item: int, node: int, leaving: int) -> bool:
     for d in range(s.free.shape[1]):
         if s.free[node, d] + s.load[leaving, d] < s.demand[cls, d]:
             return False
-    return s.share_count[cls] == 0 or choose_cards(s, node, cls, leaving) == 0
+    return s.shape[cls] == 0 or choose_cards(s, node, cls, leaving) == 0
 
 
 def _has_preemptors(s: SearchArrays, node: int) -> bool:

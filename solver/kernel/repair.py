@@ -127,7 +127,7 @@ def _draw_overload(s: SearchArrays) -> tuple[int, int]:
     return node, d
 
 
-def _raise_penalty(s: SearchArrays, node: int, d: int) -> None:
+def raise_penalty(s: SearchArrays, node: int, d: int) -> None:
     """Make an overload more expensive until the next `commit_or_undo`."""
     if s.overload_penalty[node, d] >= _MAX_PENALTY:
         return
@@ -145,7 +145,7 @@ def _repair_step(s: SearchArrays, tier: int) -> None:
     if reduce_overload(s, node, d, tier):
         reprieve(s, node)  # its victims may fit again
     else:
-        _raise_penalty(s, node, d)
+        raise_penalty(s, node, d)
 
 
 def overfill(s: SearchArrays, items: IntVector, tier: int) -> int:

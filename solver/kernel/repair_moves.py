@@ -10,7 +10,7 @@ A move's *change* is its effect on the overload penalty and the footprint (`repa
 `removal_change`, a negative number, is the change if the item just left its node. A move whose change is
 that low is good enough, and ends the search for a better one.
 
-`d` is the overloaded dimension: a resource if it is below `first_card`, and else a shared device.
+`d` is the overloaded dimension: a resource if it is below `first_card`, and else a meter of devices.
 `search_state` describes the arrays `s`.
 """
 
@@ -40,6 +40,7 @@ from .search_state import (
     NEW_PODS,
     NONE,
     OLD_NODE,
+    STEPS,
     SearchArrays,
 )
 from .victims import has_preemptor, top_priority
@@ -47,6 +48,8 @@ from .victims import has_preemptor, top_priority
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
 _TARGET_NODES: Final = 24
 _ENTERING_ITEMS: Final = 8
+# It compares no further node once choosing devices has cost this many steps.
+_MAX_DEVICE_STEPS: Final = 2
 # Slightly smaller items that one step compares, for a swap and for an exchange.
 _CLOSE_SWAPS: Final = 40
 _CLOSE_EXCHANGES: Final = 24
@@ -61,11 +64,6 @@ def _may_leave_node(s: SearchArrays, item: int) -> bool:
     needs_another_move = s.node[item] == s.initial_node[item] and not is_victim(s, item)
     no_moves_left = s.cost[MOVED_PODS] >= s.cost_limit[MOVED_PODS]
     return bool(s.movable[item] and not (needs_another_move and no_moves_left))
-
-
-def _as_resource(s: SearchArrays, d: int) -> int:
-    """Return a dimension, or for a shared device the last resource, which is the total over those devices."""
-    return min(d, s.first_card - 1)
 
 
 def _may_stay_absent(s: SearchArrays, item: int) -> bool:
@@ -201,8 +199,9 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
         change = overload_change(s, source, s.class_when_moved[item], item)
         if change < best_change:
             best_change, best_node = change, source
+    last_step = s.scalars[STEPS] + _MAX_DEVICE_STEPS
     for _ in range(_TARGET_NODES):
-        node = draw_target(s, node_list, _as_resource(s, d))
+        node = draw_target(s, node_list, s.total_of[s.layout[source], d])
         if node == source or not passes_static_filters(s, item, node):
             continue
         cls = class_on(s, item, node)
@@ -211,7 +210,8 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
             best_change, best_node, best_other = change, node, NONE
         other = first_item(s, node, NEW_PODS)
         while is_item(s, other):
-            if d >= s.first_card or s.load[other, d] < s.load[item, d]:
+            has_other_shape = s.shape[s.item_class[other]] != s.shape[cls]
+            if has_other_shape if d >= s.first_card else s.load[other, d] < s.load[item, d]:
                 change = overload_change(s, node, cls, other)
                 if change + removal_change < best_change:  # the source gains at most that much
                     change += overload_change(s, source, s.class_when_moved[other], item)
@@ -219,7 +219,7 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
                     if change < best_change and _may_swap(s, item, other):
                         best_change, best_node, best_other = change, node, other
             other = s.next[other]
-        if best_change <= removal_change:
+        if best_change <= removal_change or s.scalars[STEPS] > last_step:
             break
     return best_change, best_node, best_other
 
@@ -275,7 +275,7 @@ def _best_exchange(
         elif random_below(s, 2):
             node = source
         else:
-            node = draw_target(s, node_list_index(s, entering), _as_resource(s, d))
+            node = draw_target(s, node_list_index(s, entering), s.total_of[s.layout[source], d])
         if node == source:
             change = overload_change(s, source, s.item_class[entering], item)
         else:

@@ -28,6 +28,7 @@ from .items import gang_items, gang_of, is_absent, random_below, was_pending
 from .pod_placement import try_node
 from .preference_moves import count_costly, improve_preferences, perturb
 from .preferences import count_fixed_preferences
+from .repacking import repack_nodes
 from .repair import insert, overfill, relieve, repair, replace
 from .search_state import (
     ANY_CARDS,
@@ -70,6 +71,7 @@ PERTURB: Final = 14  # leave a local minimum of that cost
 COUNT_COSTLY: Final = 15  # count the items that add much to it
 OVERFILL: Final = 16  # put items in regardless of capacity
 RELIEVE: Final = 17  # reduce the overload of many nodes, for some extra cost
+REPACK: Final = 18  # choose the devices of overloaded nodes again
 
 # Of every eight ejection chains, this many start from a placed pod on average.
 _RELOCATION_EIGHTHS: Final = 3
@@ -340,6 +342,8 @@ def run_task(s: SearchArrays, task: int, items: IntVector, tier: int, patience: 
         return _enforce_preemptors(s)
     if task == REPAIR:
         return _repair(s, patience, steps)
+    if task == REPACK:
+        return repack_nodes(s, patience)
     if task == OVERFILL:
         return overfill(s, items, tier)
     if task == RELIEVE:

@@ -6,8 +6,8 @@
   which is a running pod that may only stay or be evicted. An item is *absent* if it is on no node.
 - A *parked* item has been taken out for now, because its absence costs only in tiers that are searched later.
 - A *budget* limits absent items: a PodDisruptionBudget, a limit on evictions, or a quota.
-- A *card* is a device that pods share, such as a GPU. Each card of a node is one more capacity dimension, and
-  the cards that a pod uses are the bits of one integer.
+- Each *meter* of a node's devices is one more capacity dimension. A pod's *cards* are its choice of devices,
+  as one integer (`device_options`).
 - A *region* is a set of nodes that pass the static filters of a class.
 - A *counter* is a constraint between pods, counted by topology domain (`counters`). The pods that have the
   constraint *carry* it, and those that its selector selects *match* it.
@@ -78,7 +78,8 @@ CHAIN_NUMBER: Final = 9  # the number of the current chain
 EJECTS_PENDING_FREELY: Final = 10  # 1 while that chain ejects pending pods for free, hoping to move them
 EXTRA_MOVES: Final = 11  # the running pods that one insertion may take off their nodes
 KEEPS_LOWER_TIERS: Final = 12  # 1 if only a gain may raise the cost of a tier below the one that is searched
-N_SCALARS: Final = 13
+OPTION_WORK: Final = 13  # the meters that `choose_cards` has tested, and that `STEPS` does not count yet
+N_SCALARS: Final = 14
 
 # Entries of `SearchArrays.totals`.
 TOTAL_OVERLOAD: Final = 0  # over all nodes, weighted by `initial_penalty`
@@ -124,6 +125,8 @@ N_GANG_COLUMNS: Final = 4
 # Columns of the other tables. Each line names the fields of `SearchArrays` that it describes.
 ITEM, OLD_NODE, OLD_CARDS, N_LOG_COLUMNS = range(4)  # `log` and `journal`
 TARGET_NODE, TARGET_CARDS = range(2)  # `target`
+DEMAND_PART, DEMAND_COPIES, OF_ONE_REQUEST = range(3)  # `demands`
+OPTION_RANK, EXCLUSION, START_OF_CARD, END_OF_CARD, N_OPTION_COLUMNS = range(5)  # `options`
 COST_TIER, COST_AMOUNT = range(2)  # `costs` and `budget_costs`
 BUDGET, BUDGET_USE = range(2)  # `budgets`
 COUNTER, MATCHES, CARRIES = range(3)  # `counters_of_class` and `preferences`; the last two hold 0 or 1
@@ -137,11 +140,21 @@ class SearchArrays(NamedTuple):
     K counts classes, I items, N nodes, T the entries of `cost`, and D the capacity dimensions.
     """
 
-    first_card: int  # the dimensions before this one are resources, and the others cards
+    first_card: int  # the dimensions before this one are resources, and the others meters
     has_soft_counters: bool  # whether some counter costs in a tier instead of being a hard limit
     demand: FloatMatrix  # float[K + 1, D]
-    share: FloatVector  # float[K + 1]: what a pod takes of each card that it uses
-    share_count: IntVector  # [K + 1]: the number of cards that a pod uses
+    shape: IntVector  # [K + 1]: the devices that a pending pod requests; 0 for none
+    device_size: FloatVector  # float[K + 1]: the same as one number
+    demands: RowLists  # by shape: (part, copies, whether they are of one request)
+    layout: IntVector  # [N]
+    end_of_meters: IntVector  # [N]: the dimensions from here on are unused
+    total_of: IntMatrix  # [layouts, D]: the resource that adds up a meter; a resource's own number
+    first_option: IntMatrix  # [layouts, parts + 1]
+    options: IntMatrix
+    option_meters: Lists  # by option: its dimensions
+    option_amounts: FloatVector  # parallel to `option_meters.values`
+    option_contention: FloatVector  # by option: how much others need its meters
+    n_multisets: IntMatrix  # by the numbers of options and of copies
     size: FloatVector  # float[K]: the demand as one number
     by_demand: SmallMatrix  # [first_card, any]: the items other than victims, by increasing demand
     demand_rank: SmallMatrix  # [first_card, K]: how many items of `by_demand` demand less than a class
@@ -191,6 +204,8 @@ class SearchArrays(NamedTuple):
     cards: IntVector  # [I]: the cards that an item uses there
     target: IntMatrix  # [I, 2]: the node and cards that a task should give each item
     load: FloatMatrix  # float[I + 1, D]: the demand of a placed item, with its cards
+    spare: FloatVector  # float[D]: scratch space of `choose_cards`, like the next
+    chosen_options: IntVector
     movable: BoolVector  # bool[I]: whether the search may change the item
     parked: BoolVector  # bool[I]
     open: BoolVector  # bool[N]: whether items may be put on a node

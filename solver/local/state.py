@@ -1,7 +1,7 @@
 """Build the arrays of the compiled local search from the array model.
 
 `solver.kernel.search_state` describes each array and its columns. In short, an *item* is a pod that the
-search decides on, a *card* is a shared device, a *region* is the nodes that pass a class's static filters, a
+search decides on, a *meter* measures devices, a *region* is the nodes that pass a class's static filters, a
 *counter* is a constraint between pods, and a *leaf* is a pod group of a gang. A *budget* is any limit on
 absent items: a PodDisruptionBudget, a limit on evictions, or a quota.
 """
@@ -21,6 +21,7 @@ from ..kernel import search
 from ..kernel import search_state as columns
 from ..kernel.search_state import NO_PRIORITY, NONE, SearchArrays
 from ..kernel.tables import Lists, concatenated_ranges, group_by, lists_of
+from .device_tables import device_tables, meter_scales, served_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -71,9 +72,14 @@ def usable_nodes(model: ArrayModel) -> list[Bools]:
     """Return a mask of the nodes that local search may use for each pod class.
 
     These are its feasible nodes, without those that are overcommitted in a dimension that it needs, and
-    without those that its gang may not use.
+    without those that its gang may not use or whose devices cannot serve it.
     """
     masks = [model.node_masks[region] for region in model.mask_of_class.tolist()]
+    with_devices: dict[tuple[int, int], Bools] = {}
+    for c in model.devices.slots:
+        if (key := (model.mask_of_class.item(c), model.devices.shape_of.item(c))) not in with_devices:
+            with_devices[key] = masks[c] & served_nodes(model.devices, key[1])
+        masks[c] = with_devices[key]
     if model.overcommitted.any():
         for c, demand in enumerate(model.demand[: model.n_pod_classes]):
             masks[c] = masks[c] & ~model.overcommitted[:, demand > 0].any(axis=1)
@@ -215,20 +221,15 @@ class _StateBuilder:
         )
 
     def _demand_and_capacity(self) -> tuple[FloatMatrix, FloatMatrix]:
-        """Return each class's demand, and each node's capacity without the victims: resources, then cards."""
-        model, shares = self._model, self._model.shares
-        # A victim's cards are known, so they are part of its demand. A pending pod's are chosen later.
-        card_demand = np.vstack(
-            (np.zeros((model.n_pod_classes, shares.free.shape[1]), np.int64), shares.release)
-        )
-        card_capacity = shares.free.copy()
-        is_victim = model.victim_node != OUT
-        released = card_demand[is_victim] * model.class_size[is_victim, None]
-        np.add.at(card_capacity, model.victim_node[is_victim], released)
-        demand = np.hstack((model.demand, card_demand)).astype(float)
-        if not demand.shape[1]:  # the kernel needs a dimension
-            return np.zeros((self._n_classes, 1)), np.zeros((self._n_nodes, 1))
-        return demand, np.ascontiguousarray(np.hstack((model.capacity, card_capacity)), dtype=float)
+        """Return each class's demand, and each node's capacity without victims: resources, then meters."""
+        model, devices, first_victim = self._model, self._model.devices, self._model.n_pod_classes
+        scales, nodes = meter_scales(devices)[devices.layout_of], model.victim_node[first_victim:]
+        # A victim's devices are known, so they are part of its demand. A pending pod's are chosen later.
+        release, meter_capacity = devices.release * scales[nodes], devices.free * scales
+        np.add.at(meter_capacity, nodes, release * model.class_size[first_victim:, None])
+        padding = (0, 0), (0, int(not model.demand.shape[1]))  # the kernel needs a resource
+        demand = np.hstack((np.pad(model.demand, padding), np.pad(release, ((first_victim, 0), (0, 0)))))
+        return demand, np.ascontiguousarray(np.hstack((np.pad(model.capacity, padding), meter_capacity)))
 
     def _sorted_by_demand(self, resource_demand: FloatMatrix) -> dict[str, Any]:
         """Return the tables with which the search finds pods that are slightly smaller than a given one.
@@ -251,27 +252,23 @@ class _StateBuilder:
 
         The tables by class and by item end with a row of zeros, which the index `NONE` selects.
         """
-        model, shares = self._model, self._model.shares
+        model = self._model
         demand, free = self._demand_and_capacity()
         n_dimensions = demand.shape[1]
-        first_card = n_dimensions - shares.free.shape[1]
+        first_card = n_dimensions - model.devices.free.shape[1]
         resource_demand = demand[:, :first_card]
         # An overload is measured in units of the dimension's mean demand.
         n_users = np.maximum(model.class_size @ (demand > 0), 1)
         total_demand = np.maximum(model.class_size @ demand, 1)
         penalty = n_users / total_demand
-        # The array model's last resource is the total over a node's cards. Each card gets that resource's
-        # penalty.
-        penalty[first_card:] = penalty[first_card - 1]
+        penalty[first_card:] = 1  # see `meter_scales`
         size = resource_demand @ self._scarcity(resource_demand, free, masks)
         self._size = size / max(size.max(initial=0), 1e-300) + 1e-9  # positive, and at most about 1
-        no_shares = np.zeros(len(model.problem.victims) + 1, dtype=np.int64)  # for the victims and `NONE`
         return {
             **self._sorted_by_demand(resource_demand),
             "first_card": first_card,
             "demand": np.ascontiguousarray(np.vstack((demand, np.zeros(n_dimensions)))),
-            "share": np.concatenate((shares.amount_per_card, no_shares)).astype(float),
-            "share_count": np.concatenate((shares.n_cards, no_shares)),
+            **device_tables(model, first_card),
             "size": self._size,
             "initial_penalty": penalty,
             "free": free,

@@ -24,6 +24,7 @@ import numpy as np
 from ..arrays.model import Assignment
 from ..kernel import search
 from ..kernel.search_state import (
+    ANY_CARDS,
     HARD,
     KEEPS_LOWER_TIERS,
     N_CHANGES,
@@ -89,6 +90,11 @@ _MAX_REPAIRED_NODES: Final = 50
 # A pass of that has these steps for each node, and may raise the cost by this share of the total overload.
 _RELIEF_STEPS_PER_NODE: Final = 2
 _RELIEF_RATE: Final = 0.05
+# The steps for each pod in successive passes of repacking. They end if a pass leaves more than a share of
+# the overloaded nodes, and more than a few.
+_REPACKING_STEPS: Final = (16, 64, 256, 1_024)
+_STUBBORN_SHARE: Final = 0.7
+_FEW_NODES: Final = 4
 _NO_ITEMS: Final = np.zeros(0, dtype=np.int64)
 
 
@@ -244,14 +250,16 @@ class Walk:
         self._clear(hint, tier)
         is_running = s.initial_node != NONE
         upper_items = np.flatnonzero(s.movable & (self._items.first_tier <= tier))
-        # Running pods go first. The others follow by decreasing share of a device, since each pod chooses its
-        # devices when it is assigned.
-        upper_items = upper_items[np.lexsort((-s.share[s.item_class[upper_items]], ~is_running[upper_items]))]
+        # Running pods go first, and then those with devices in the hint. The others follow by decreasing
+        # size, since each chooses its devices when it is assigned.
+        keys = -s.device_size[s.item_class], hint.cards == ANY_CARDS, ~is_running
+        upper_items = upper_items[np.lexsort([key[upper_items] for key in keys])]
         lower_victims = np.flatnonzero(s.movable & (self._items.first_tier > tier) & is_running)
         # 1. Follow the hint. The lower victims that could not be parked do so too, since the hint's pods may
         # need their capacity.
         self._set_targets(hint)
         self._run(search.ASSIGN, np.append(lower_victims[~s.parked[lower_victims]], upper_items))
+        self._repack()
         # 2. Undo or repair the changes that break a rule, those of the lowest tiers first.
         changed = self._random.permutation(np.append(lower_victims, upper_items))
         changed = changed[np.argsort(-self._items.first_tier[changed], kind="stable")]
@@ -268,6 +276,15 @@ class Walk:
         if self._costs()[:tier] > tuple(costs_to_match):
             return None
         return self._rebuild(tier, hint, deadline.fraction(1 - _TIER_SHARE))
+
+    def _repack(self) -> None:
+        """Choose the devices of overloaded nodes again, with more effort for as long as that succeeds."""
+        s = self.state
+        for steps_per_pod in _REPACKING_STEPS if len(s.options) else ():
+            n_before = s.scalars[N_OVERLOADED]
+            self._run(search.REPACK, _NO_ITEMS, patience=steps_per_pod)
+            if s.scalars[N_OVERLOADED] > max(_STUBBORN_SHARE * n_before, _FEW_NODES):
+                return
 
     def _repeat(self, task: int, items: Ints, tier: int = 0) -> None:
         """Run a task until it changes no item."""

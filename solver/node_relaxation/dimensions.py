@@ -1,6 +1,6 @@
 """Choose the capacity dimensions of the node relaxation.
 
-They are those of the array model and of shared devices (`cards`), without the demands that cannot matter.
+They are those of the array model, without the demands that cannot matter.
 
 If a node's GPUs always run out before its CPUs, pods that differ only in CPU are equivalent there. Dropping a
 demand is a relaxation in any case, so rounding errors cannot make a bound wrong.
@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.checkpoints import with_checkpoints
-from .cards import card_dimensions
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
@@ -29,14 +28,12 @@ class Dimensions(NamedTuple):
 
     demand: Ints  # [classes, D]: of one pod; the pending classes come first, and then the victims
     capacity: Ints  # [nodes, D]: free once all victims have left
-    original: Ints  # [D]: the position of each among the model's dimensions, followed by those of `cards`
+    original: Ints  # [D]: the position of each among the model's dimensions
 
 
 def relevant_dimensions(model: ArrayModel, mask_of_class: Ints, masks: Bools) -> Dimensions:
     """Return the dimensions that can run out; pod class c may use the nodes of `masks[mask_of_class[c]]`."""
-    extra = list(card_dimensions(model))
-    demand = np.column_stack((model.demand, *(amounts for amounts, _ in extra)))
-    capacity = np.column_stack((model.capacity, *(amounts for _, amounts in extra)))
+    demand, capacity = model.demand, model.capacity
     if masks.size * demand.shape[1] ** 2 <= _MAX_WORK:
         # A class keeps its demand in a dimension only if that may be the first to run out on one of its
         # nodes.

@@ -67,7 +67,8 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
     bundles = upper[program.supporter != NONE]
     max_items = n_variables + int(bundles.sum())
     max_pods = int(upper[: program.first_auxiliary].sum() + bundles @ (bundles + 1)) + 1  # and a preemptor
-    bins, n_cards = program.bins, program.bins.free.shape[1]
+    bins = program.bins
+    n_cards, n_states = bins.card_state.shape[1], bins.successor.shape[1]
     n_entries = _CARD_ENTRIES if patterns and n_cards else 0
     scalars = _integers(layout.N_SCALARS)
     scalars[layout.MASTER_SEED] = seed
@@ -93,13 +94,7 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         priority=tier_program.priorities(),
         supporter=program.supporter,
         region_without_supporter=program.region_without_supporter,
-        share=bins.share,
-        share_count=bins.share_count,
-        card_free=bins.free,
-        holders=bins.holders,
-        holding_amount=bins.holding_amount,
-        card_unit=bins.unit,
-        may_repeat_card=bins.may_repeat,
+        **bins._asdict(),
         # The solution.
         penalty=np.zeros(n_rows),
         max_dual=np.where(active_rows, MAX_DUAL, 0.0),
@@ -147,11 +142,13 @@ def allocate(tier_program: TierProgram, active_rows: Bools, seed: int, *, patter
         inverse=np.zeros((n_dimensions, n_dimensions)),
         visited=_integers(n_slots, layout.N_VISIT_COLUMNS),
         visited_profit=np.zeros(n_slots),
-        profit_table=np.zeros(max(2 * n_slots, n_entries * max(bins.n_levels, _CELLS_PER_ENTRY))),
+        profit_table=np.zeros(max(2 * n_slots, n_entries * max(n_states, _CELLS_PER_ENTRY))),
         is_rule_breakable=np.zeros(len(program.rule_limit), dtype=np.bool_),
         rule_counts=_integers(len(program.rule_limit), 2),
         entries=_integers(n_entries, layout.N_ENTRY_COLUMNS),
         entry_values=np.zeros((n_entries, layout.N_ENTRY_VALUES)),
-        by_card=np.zeros((layout.N_CARD_ROWS, n_cards + 1)),
-        card_profit=np.zeros((n_cards, bins.n_levels)),
+        by_card=_integers(layout.N_CARD_ROWS, n_cards + 1),
+        card_free=np.zeros((n_cards + 1, bins.use_amounts.shape[1])),
+        card_gain=np.zeros(n_cards),
+        card_profit=np.zeros((n_cards, n_states)),
     )

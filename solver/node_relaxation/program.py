@@ -43,6 +43,7 @@ if TYPE_CHECKING:
 
     from ...framework.definitions.arrays import Bools, Ints
     from ..arrays.model import ArrayModel
+    from ..device_model.model import DeviceModel
     from ..kernel.tables import FloatMatrix, FloatVector, SmallMatrix
 
 
@@ -58,7 +59,7 @@ class Program:
     type_of_node: Ints  # [N]
     domain: SmallMatrix  # [keys, B]: a node type's domain under each topology key; -1 if it has none
     capacity: FloatMatrix  # float[B, D]: of one node, once all victims have left
-    dimensions: Ints  # [D]: each one's number in the array model; higher numbers are for shared devices
+    dimensions: Ints  # [D]: each one's number in the array model
     allowed: Bools  # bool[any, B]: sets of node types, called regions
     victims: Lists  # by node type: its eviction variables
 
@@ -91,7 +92,8 @@ class Program:
     rule_key: Ints  # a rule does not apply to nodes without this topology key
     fixed_counts: Lists  # by node type: (rule, matching pods that run in every plan)
 
-    bins: Bins  # the shared devices
+    devices: DeviceModel
+    bins: Bins
 
     # By tier, from position 1.
     unavoidable_cost: Ints  # of the pods that no plan places, which the tier's row omits
@@ -230,6 +232,7 @@ class _Packer:
             rule_limit=np.array([min(counter.limit, MAX_LIMIT) for counter in counters], dtype=np.int64),
             rule_key=np.array([counter.key for counter in counters], dtype=np.int64),
             fixed_counts=self._fixed_counts(type_of, n_types),
+            devices=model.devices,
             bins=build_bins(model, self._first_classes, n_variables, type_of, node_of_type.astype(np.int64)),
             unavoidable_cost=unavoidable_cost,
             tier_granularity=_tier_granularity(model),

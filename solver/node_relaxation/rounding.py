@@ -7,14 +7,15 @@ node to each *item*, that is, each pending pod and victim. Local search repairs 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ...models.checkpoints import with_checkpoints
-from ..arrays.card_packing import packed_cards
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import OUT, Assignment
+from ..kernel.search_state import ANY_CARDS
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
@@ -103,7 +104,21 @@ def from_pairs(
     rank_in_class = victims - model.first_item[victim_class]
     is_evicted = rank_in_class < evictions[victim_class - model.n_pod_classes]
     nodes[victims] = np.where(is_evicted, OUT, model.victim_node[victim_class])
-    return Assignment(nodes, packed_cards(model, nodes, is_decided))
+    return Assignment(nodes, _inherited_cards(model, nodes, is_decided, base))
+
+
+def _inherited_cards(model: ArrayModel, nodes: Ints, is_decided: Bools, base: Assignment) -> Ints:
+    """Give pods the devices of pods with their shape in `base`, on the nodes where all of them find some."""
+    cards = np.where(is_decided, ANY_CARDS, base.cards)
+    shapes = np.pad(model.devices.shape_of, (0, len(model.problem.victims)))[model.item_class] * is_decided
+    known: dict[tuple[int, int], list[int]] = defaultdict(list)
+    for item in np.flatnonzero(shapes * (base.nodes != OUT)).tolist():
+        known[base.nodes.item(item), shapes.item(item)].append(base.cards.item(item))
+    items = np.flatnonzero(shapes * (nodes != OUT))
+    for item in items.tolist():
+        cards[item] = (known[nodes.item(item), shapes.item(item)] or [ANY_CARDS]).pop()
+    cards[np.isin(nodes, nodes[items[cards[items] == ANY_CARDS]])] = ANY_CARDS
+    return cards
 
 
 def _whole_gangs(nodes: Ints, domains: Ints, size: int) -> Ints:

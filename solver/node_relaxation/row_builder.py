@@ -21,6 +21,7 @@ from ...models.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER
 from ..arrays.counters import CLUSTER_KEY
 from ..arrays.model import MaskTable
+from .bins import device_signatures
 from .dimensions import relevant_dimensions
 from .rules import ceilings, classes_with_omitted_rules, possible_nodes
 
@@ -144,8 +145,8 @@ class RowBuilder:
         model, demand = self.model, self.dimensions.demand[cls].tobytes()
         constraints = tuple(self.terms[cls]), tuple(self.rule_links[cls]), self.supporters.get(cls)
         preempts = model.problem.classes[cls].preempts
-        share = model.shares.amount_per_card.item(cls), model.shares.n_cards.item(cls)
-        return self.mask_of_class[cls], model.costs.absence_cost[cls], preempts, demand, share, constraints
+        shape = model.devices.shape_of.item(cls)
+        return self.mask_of_class[cls], model.costs.absence_cost[cls], preempts, demand, shape, constraints
 
     def node_types(self, keys: Iterable[int]) -> Ints:
         """Give interchangeable nodes the same number, if they are also in the same domains of some keys."""
@@ -161,7 +162,7 @@ class RowBuilder:
             (
                 identity,
                 self.dimensions.capacity,
-                np.sort(model.shares.free),
+                device_signatures(model.devices),
                 *(model.keys.domains[k] for k in keys),
             )
         )

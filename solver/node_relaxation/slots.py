@@ -18,12 +18,16 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.checkpoints import with_checkpoints
+from ..device_model.parts import selector_key
 from ..kernel.search_state import NO_PRIORITY, NONE
 from .columns import Columns, distinct_pairs, unit_columns
 
 if TYPE_CHECKING:
+    from collections.abc import Hashable
+
     from ...framework.definitions.arrays import Bools, Ints
-    from ..kernel.tables import FloatVector
+    from ..device_model.model import DeviceModel
+    from ..kernel.tables import FloatMatrix, FloatVector
     from .matrix import MatrixBuilder
     from .program import Program
 
@@ -33,6 +37,17 @@ _MAX_DOMAINS: Final = 8
 _MAX_SUBSTITUTES: Final = 3
 # Among dual values that differ by about this, the choice is random.
 _COST_NOISE: Final = 0.02
+
+
+def _device_sizes(devices: DeviceModel) -> FloatMatrix:
+    """Describe each shape by its copies of each kind of part, and by the totals of one copy."""
+    kinds: dict[Hashable, int] = {}
+    kind_of = [kinds.setdefault(tuple(map(selector_key, p.alternatives)), len(kinds)) for p in devices.parts]
+    copies = np.zeros((len(devices.shapes), len(kinds)))
+    for row, shape in zip(copies, devices.shapes, strict=True):
+        for demand in shape:
+            row[kind_of[demand.part]] += demand.copies
+    return np.hstack((copies, devices.sizes / copies.max(axis=1, initial=1, keepdims=True)))
 
 
 class SlotSizes:
@@ -53,10 +68,10 @@ class SlotSizes:
         self.rule_set = np.array([numbers.setdefault(each.tobytes(), len(numbers)) for each in links])
         # A pod that may not preempt counts as larger, since a slot may rely on evictions.
         table = np.column_stack(
-            (program.demand, bins.share, bins.share_count, program.priority == NO_PRIORITY)
+            (program.demand, _device_sizes(program.devices)[bins.shape], program.priority == NO_PRIORITY)
         )
         self.demand = table[:n_pending]
-        table = np.column_stack((self.demand, self.rule_set, program.region))
+        table = np.column_stack((self.demand, self.rule_set, program.region, bins.shape[:n_pending]))
         size_of = np.unique(table, axis=0, return_inverse=True)[1]
         self.size_of: Ints = size_of.ravel()
 

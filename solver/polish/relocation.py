@@ -20,7 +20,7 @@ from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark
 from ...models import tiers
 from ..arrays.capacities import capacities_of
-from ..arrays.decoding import assignment_of, has_alternatives, round_robin_ranks
+from ..arrays.decoding import assignment_of, has_alternatives, round_robin_ranks, with_chosen_devices
 from ..arrays.model import OUT
 from ..arrays.node_costs import known_node_costs, relative_costs
 from ..arrays.round_model import array_model
@@ -92,7 +92,7 @@ def _pinned_classes(model: ArrayModel, placed: Mapping[int, int]) -> Bools:
     """Return the classes of pods and victims whose rules or tiers the kernel does not know."""
     problem, cluster = model.problem, model.problem.cluster
     pinned = np.zeros(len(model.class_size), dtype=np.bool_)
-    pinned[list(capacities_of(problem).uncounted.difference(model.shares.requests))] = True
+    pinned[list(capacities_of(problem).uncounted - model.devices.complete)] = True
     pinned[[cls.index for cls in problem.classes if has_alternatives(problem, cls.pod)]] = True
     pods = list(_with_shared_volume_claims(problem, placed))
     for group, members in gaining(cluster, placed):
@@ -138,16 +138,15 @@ def _adopt(plan: EditablePlan, model: ArrayModel, old: Assignment, new: Assignme
     problem = model.problem
     allocations: dict[str, Allocation] = dict(plan.outcome.allocations)
     changed = np.flatnonzero((new.nodes != old.nodes) | (new.cards != old.cards))
+    bindings = []
     bound_last = set()  # the allocator chooses their devices, and must not take those of other pods
     for item in changed[model.item_class[changed] < model.n_pod_classes].tolist():
         cls, pod = int(model.item_class[item]), int(model.pods[item])
         for claim in problem.devices.private_claims.get(pod, ()) if problem.devices else ():
             allocations.pop(claim, None)
             bound_last.add(pod)
-        if new.cards[item]:
-            allocations |= model.shares.allocation(
-                problem, cls, pod, int(new.nodes[item]), int(new.cards[item])
-            )
+        bindings.append((cls, pod, int(new.nodes[item]), int(new.cards[item])))
+    allocations = with_chosen_devices(model, new, bindings, allocations)
     if any(plan.try_replace(order, allocations) for order in _orders(plan, model, new, bound_last)):
         return None
     return [int(item) for item in np.flatnonzero(np.isin(model.pods, plan.rejected))]

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...encoders.inter_pod_affinity import deadlocked_classes
+from ...framework.certificates.dimensions import Dimension
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..node_relaxation.tier_program import TierProgram
-from .card_dimensions import confirmed_card_dimensions
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -25,15 +25,19 @@ if TYPE_CHECKING:
 
 
 def assuming_classes(verifier: NodeVerifier, model: ArrayModel) -> NodeVerifier:
-    """Return a verifier that also knows the classes' limits by node, the victims, and the cards' dimensions.
+    """Return a verifier that also knows the classes' limits by node, the victims, and the devices' totals.
 
-    Those are the relaxation's input, and not its rows. `class_limits` and `card_dimensions` test them.
+    Those are the relaxation's input, and not its rows. `class_limits` tests the limits.
     """
     problem = model.problem
     limits = {pod: cls.limit for cls in problem.classes for pod in cls.pods}
     victims = {pod for victim in problem.victims for pod in victim.pods}
-    cards = problem.memo("confirmed cards", lambda: list(confirmed_card_dimensions(model)))
-    return verifier.assuming(limits, victims, cards)
+    totals = []
+    for total in model.devices.totals:
+        amount = np.zeros(len(problem.cluster.pods), dtype=np.int64)
+        amount[model.pods] = np.append(total.demand[model.devices.shape_of], total.release)[model.item_class]
+        totals.append(Dimension(total.measure.name, total.free, amount))
+    return verifier.assuming(limits, victims, totals)
 
 
 def uses_unknown_rule(
@@ -52,7 +56,34 @@ def uses_unknown_rule(
     bundled = {pod for each in verifier.bundled for pod in verifier.model.classes[each.carriers[0]]}
     carriers = (problem.classes[program.classes[j][0]] for j in np.flatnonzero(program.supporter != NONE))
     lacks_bundle = not all(bundled.issuperset(cls.pods) for cls in carriers)
-    return dual_bound.from_patterns and (lacks_bundle or _needs_preemptor_rule(tier_program, dual_bound))
+    return dual_bound.from_patterns and (
+        lacks_bundle or not _has_plain_cards(model) or _needs_preemptor_rule(tier_program, dual_bound)
+    )
+
+
+def _has_plain_cards(model: ArrayModel) -> bool:
+    """Whether the verifier's cards are exact: each pod takes equal amounts of any of its node's cards."""
+    devices = model.devices
+    if devices.complete != devices.slots.keys() or any(
+        model.problem.classes[c].served_by_devices for c in devices.slots
+    ):
+        return False
+    if any(
+        len(shape) > 1 or (shape[0].copies > 1) != shape[0].of_one_request for shape in devices.shapes[1:]
+    ):
+        return False
+    for layout in devices.layouts:
+        if not all(
+            each.shared and len(each.spec.capacity) == 1 and not each.counters
+            for each in layout.source.devices
+        ):
+            return False
+        for number, part in enumerate(devices.parts):
+            amounts = layout.use[layout.options_of(number)].sum(axis=1).tolist()
+            is_uniform = len(amounts) in (0, len(layout.source.devices)) and len(set(amounts)) <= 1
+            if part.constraints or not (part.is_split and is_uniform):
+                return False
+    return True
 
 
 def _needs_preemptor_rule(tier_program: TierProgram, dual_bound: DualBound) -> bool:

@@ -302,7 +302,7 @@ class PurchaseSearch(NodeExchange):
         local.prices = lambda costs_above: on_nodes.get(len(costs_above))
         deadline = Deadline.after(seconds)
         all_nodes = priced.choice.always_in_use  # all True: `fixed_model` leaves no node optional
-        shared_devices = hint.cards  # by pod: a bit mask of the shared devices, such as GPUs, that it uses
+        shared_devices = hint.cards  # by pod: its choice of devices
         local.construct(priced.assignment(hint.nodes, in_use=all_nodes, cards=shared_devices), deadline)
         for index, target in enumerate(targets):
             if local.best is not None and local.best.costs[index] > target and not deadline.expired:
