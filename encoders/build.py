@@ -19,7 +19,6 @@ from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.budgets import budgets
-from ..framework.rules.rights import preempts_in_round
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
@@ -210,7 +209,7 @@ class _ClassBuilder:
             index=index,
             pods=pods,
             priority=info.priority,
-            preempts=preempts_in_round(cluster, info.index),
+            preempts=info.preempts,
             request=self._requests[demand],
             checks_resources=demand is not None,
             mask=limits.mask,

@@ -33,7 +33,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from ..framework.definitions import names
 from ..framework.rules.eviction_units import preemptor_nodes
 from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, queue_class_of
-from ..framework.rules.rights import is_held, reach_of, scheduler_may_evict
 from ..models import tiers
 from .family import Family, Tie
 from .terms import Terms
@@ -73,11 +72,9 @@ class _Preemptors:
     def __init__(self, ctx: Context) -> None:
         self._ctx = ctx
         cluster = ctx.problem.cluster
-        # Whether a queue, or a group under kube-scheduler's rights, limits whom some pod evicts.
+        # Whether a queue limits whom some pod evicts.
         self._has_limited_preemptors = not all(
-            preempts_by_priority(cluster, c.pod)
-            and not (is_held(cluster) and c.preempts and reach_of(cluster, c.pod).right)
-            for c in ctx.problem.classes
+            preempts_by_priority(cluster, c.pod) for c in ctx.problem.classes
         )
         # If the preemptors have priorities 10 and 20, "at least 11" and "at least 15" both mean "at least
         # 20", and share a literal. The first dictionary has it under (nodes, 20). For quick lookup, the
@@ -133,8 +130,7 @@ class _Preemptors:
 def _preemptors_of(problem: Problem, v: VictimClass, classes: Iterable[PodClass]) -> list[PodClass]:
     """Return those of the classes whose priority and queue let them evict the victim."""
     outranking = (c for c in classes if c.preempts and c.priority >= v.min_preemptor_priority)
-    is_allowed = scheduler_may_evict if is_held(problem.cluster) else may_evict
-    return [c for c in outranking if is_allowed(problem.cluster, c.pod, v.pod)]
+    return [c for c in outranking if may_evict(problem.cluster, c.pod, v.pod)]
 
 
 def _budget_rows(ctx: Context, preemptors: _Preemptors) -> dict[int, cp_model.IntVar]:

@@ -13,10 +13,12 @@ from __future__ import annotations
 
 from contextlib import ExitStack, closing
 from dataclasses import replace
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
 from ..framework.build import build_cluster
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
+from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..framework.rules.supported import require_supported
 from ..models.errors import InternalError, Unreplayed, is_interrupt
 from ..models.extensions import blamed
@@ -174,7 +176,7 @@ class RoundRun:
         self.baseline.delegate_to(task)
         self._time.n_printed_plans = 2 if needs_plan else 1
         self._read_tier_costs()
-        if not options.uses(LOCAL_SEARCH):  # the other methods start from greedy's plan
+        if self._is_steered or not options.uses(LOCAL_SEARCH):  # the other methods start from greedy's plan
             return task
         from .search.late_baseline import LateBaseline, problem_to_search_at_once
 
@@ -192,6 +194,11 @@ class RoundRun:
     def _read_tier_costs(self) -> None:
         deadline = NEVER if self._time.options.work_limit else self._time.end
         self._estimates.unrelated_seconds += read_tier_costs(self._cluster, deadline)
+
+    @cached_property
+    def _is_steered(self) -> bool:
+        """Whether plans must be steered runs. Their steps may then not be edited."""
+        return may_preempt_under_rights(self._cluster)
 
     def _greedy(self) -> GreedyResult:
         """Return greedy's result, after waiting for its process or running it here."""
@@ -235,11 +242,11 @@ class RoundRun:
         """Search, take the better of the best admissible plan and greedy's outcome, replay and explain it."""
         with collecting_errors() as errors:
             proposal = self._proposal(propose) if propose else None
-            if proposal and len(self._cluster.pending) >= _WARM_START_PODS:
+            if proposal and (self._is_steered or len(self._cluster.pending) >= _WARM_START_PODS):
                 known = min(known, proposal, key=self._costs) if known else proposal
             with self._time.charging(SEARCH_STAGE), self._time.under_work_limit():
                 result = self._search(progress, known)
-            if proposal and self._costs(proposal) < result.valuation.costs:
+            if proposal and not self._is_steered and self._costs(proposal) < result.valuation.costs:
                 result = self._with_plan(result, proposal)
             if not self.baseline.is_running or result.interrupted:
                 solved = self._finished(self._with_greedy(result) or result, explain)
@@ -284,7 +291,8 @@ class RoundRun:
     def _improved(self, result: RoundResult) -> RoundResult:
         """Start the final bounds, and polish the plan meanwhile."""
         self._bounds.start(result, beside_greedy=self.baseline.is_running)
-        if result.best.admissible and self._time.options.uses(LOCAL_SEARCH):
+        may_edit = result.best.admissible and not (result.best.victims and self._is_steered)
+        if may_edit and self._time.options.uses(LOCAL_SEARCH):
             with self._time.under_work_limit():
                 result = self._polished(result)
         self._interrupted |= result.interrupted
@@ -360,12 +368,14 @@ class RoundRun:
         seconds = 0.0 if result.interrupted or options.tiers is not None else self._time.preference_seconds
         try:
             with self._time.end_of_polishing(result.valuation).enforced():
-                result, interrupted = run_to_the_end(
+                edited, interrupted = run_to_the_end(
                     lambda: polished(self._cluster, result, baseline, options, seconds)
                 )
         except KeyboardInterrupt:
             raise Unreplayed from None  # a second Ctrl-C: there is no verified plan to return
-        return replace(result, interrupted=result.interrupted or interrupted)
+        if self._is_steered and edited.best.victims:  # no cycle has chosen them
+            edited = result
+        return replace(edited, interrupted=result.interrupted or interrupted)
 
     def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the time reserved for building the plan is left."""
@@ -373,10 +383,11 @@ class RoundRun:
         if is_late:  # the first turn takes long enough to need a phase
             self._listener("searching for a first plan")
         candidate = Outcome() if is_late else self._greedy().outcome
-        if known is not None and (is_late or self._costs(known) < self._greedy().value.costs):
+        if known and not self._is_steered and (is_late or self._costs(known) < self._greedy().value.costs):
             candidate = known
         try:
             from .decomposition.search import search_round
+            from .steering.search import search_steered_runs
 
             require_engine(self._time.options)
             if not self._interrupted:
@@ -386,17 +397,22 @@ class RoundRun:
                         options, time_limit=max(self._end_of_search().at - self._time.start, _INSTANT)
                     )
                 with containing_errors():  # after an internal error, continues below the block
-                    return search_round(
+                    search = partial(
+                        search_round,
                         cluster,
                         candidate,
-                        options,
-                        progress,
-                        self._time.start,
+                        progress=None if self._is_steered else progress,
+                        start=self._time.start,
                         listener=self._listener,
                         warm_start=start_from(self._after, cluster) if self._after else None,
                         baseline=self._late_baseline,
                         audit=self._bounds.audit,
                     )
+                    if self._is_steered:
+                        return search_steered_runs(
+                            cluster, candidate, known, options, self._time.start, search
+                        )
+                    return search(options)
         except BaseException as error:
             if not is_interrupt(error):
                 raise
@@ -424,14 +440,16 @@ class RoundRun:
         def finish() -> tuple[SolvedRound, ObjectiveVector]:
             self._listener(PLAN_DOCUMENT_PHASE)
             best, valuation = outcome, value
-            if scheduler == "optimal" and best.admissible:
+            if scheduler == "optimal" and best.admissible and not self._is_steered:
                 best, valuation = compliant_victims_first(
                     self._cluster, best, valuation, self._time.options.prefer
                 )
             best = with_roles(self._cluster, best)
             plan = build_plan(self._cluster, best, valuation, None, scheduler, stats, self.end_of_diagnosis)
             end = replay(self._cluster, plan, self._time.options.prefer, self._listener)
-            return SolvedRound(plan, best, self._cluster, end), valuation
+            return SolvedRound(
+                plan, best, self._cluster, end, note_seconds=self._time.note_seconds
+            ), valuation
 
         with collection_paused():  # a full garbage collection costs as much as building the plan
             try:

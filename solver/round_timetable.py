@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import sys
 from contextlib import contextmanager
 from dataclasses import replace
@@ -34,6 +35,9 @@ _CERTIFY_SECONDS: Final = 6.0
 _ELAPSED_SHARE: Final = 0.25
 # Even if no time is left, these seconds go to undoing needless evictions.
 _MIN_REPRIEVE_SECONDS: Final = 1.0
+# A note gets at most this share of the time limit, and at least these seconds.
+_NOTE_SHARE: Final = 0.05
+_MIN_NOTE_SECONDS: Final = 0.3
 # With at least these seconds of output, a process for the final bounds is worth starting.
 _OVERLAP_SECONDS: Final = 0.3
 
@@ -65,6 +69,13 @@ class RoundTimetable(Timetable):
     def certifying_seconds(self) -> float:
         """The most time that the last certificates are worth."""
         return max(_CERTIFY_SECONDS, _ELAPSED_SHARE * self.elapsed)
+
+    @property
+    def note_seconds(self) -> float:
+        """The most time for an analysis that only feeds a note."""
+        if self.options.work_limit is not None:
+            return math.inf
+        return max(_MIN_NOTE_SECONDS, min(_NOTE_SHARE * self.options.time_limit, self.end.remaining / 2))
 
     @contextmanager
     def under_work_limit(self) -> Iterator[None]:

@@ -28,8 +28,6 @@ NODE_DECLARED_FEATURES: Final = "NodeDeclaredFeatures"
 
 # Not kube-scheduler's: the quotas of job queues.
 QUEUE_QUOTA: Final = "QueueQuota"
-# Not kube-scheduler's: the rule that holds the optimum to its preemptions.
-PREEMPTION_RIGHTS: Final = "PreemptionRights"
 
 # Plugins for pod groups, from kube-scheduler 1.35 and later and from the original proposal of KEP-5732.
 GANG_SCHEDULING: Final = "GangScheduling"

@@ -1,8 +1,8 @@
 """The preemptions that an admissible plan may make, but kube-scheduler never does.
 
 Each such *right* gives the optimum an advantage that no order of the queue would give kube-scheduler.
-`RIGHTS` lists them. Greedy reads the rows on pod groups, and `framework.rules.rights` applies all of them to
-the optimum. The *workload cycle* is the algorithm for pod groups, which a release or profile selects.
+`RIGHTS` lists them. Greedy reads the rows on pod groups, and `planners.harm.extra_rights` finds those that a
+plan uses. The *workload cycle* is the algorithm for pod groups, which a release or profile selects.
 """
 
 from __future__ import annotations
@@ -57,7 +57,9 @@ OF_TERMINATING: Final = Right(
     "default_preemption.go",
 )
 BY_QUEUE: Final = Right("queue", "preempt for a queueing system, such as Kueue", "that system's controller")
-BEYOND_NEED: Final = Right("need", "evict a pod that is in no preemptor's way", "default_preemption.go")
+BEYOND_NEED: Final = Right(
+    "need", "preempt for a pod that fits elsewhere, or choose these victims", "default_preemption.go"
+)
 
 RIGHTS: Final = {
     right.name: right

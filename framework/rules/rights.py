@@ -1,7 +1,7 @@
 """For which pods kube-scheduler preempts, and whom it may evict for them (`definitions.rights`).
 
-The optimum follows these rules only if the round `is_held` to kube-scheduler's rights. The rules on what an
-eviction may free are in `framework.planning.needed_victims`.
+If a round `is_held` to kube-scheduler's rights, these rules limit its possible victims. Its plans come from
+kube-scheduler's own cycles (`solver.steering`).
 
 Source: docs/model.md, "Rights".
 """
@@ -15,7 +15,7 @@ from ..definitions.workload_cycles import V1_36, V1_37
 from ..index.caches import Dependency, cached
 from .composites import tree_of
 from .groups import group_of
-from .queue_preemption import preempts_by_priority, queue_class_of
+from .queue_preemption import preempts_by_priority
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -57,15 +57,8 @@ def is_preemptor(cluster: Cluster, i: int) -> bool:
 
 
 def preempts_in_round(cluster: Cluster, i: int) -> bool:
-    """Whether a pending pod may be a preemptor in a plan, given the round's rights."""
+    """Whether a pending pod may start a preemption, given the round's rights."""
     return is_preemptor(cluster, i) if is_held(cluster) else cluster.pods[i].preempts
-
-
-def scheduler_may_evict(cluster: Cluster, pod: int, victim: int) -> bool:
-    """Whether kube-scheduler may choose a running pod as a victim for a pending one."""
-    return cluster.pods[victim].priority < reach_of(cluster, pod).below and not queue_class_of(
-        cluster, victim
-    )
 
 
 @cached(Dependency.STRUCTURE, key=lambda _cluster, group: group.index)

@@ -18,6 +18,7 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.preferences import nodes_in_use
 from ...framework.planning.measures.weights import placed_weight
+from ...framework.rules.rights import is_held
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
@@ -25,6 +26,7 @@ from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay, replay_moves
+from ...solver.steering.run import is_steered_run
 from ..certificates.verifier import Verifier
 from ..diagnosis.why.counting import core_by_counting
 from ..diagnosis.why.reasons import Subject, reasons_of
@@ -63,6 +65,7 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     return [
         replayed,
         *_check_inadmissible(cluster, plan),
+        *_check_rights(cluster, plan),
         *_unchecked_objects(plan),
         *_check_bounds(cluster, plan, prefer),
         _unchecked_fields(plan),
@@ -123,6 +126,17 @@ def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         yield Finding("the plan is admissible, or greedy's outcome", False, broken_rule)
     else:
         yield Finding("the plan is not admissible", True, broken_rule)
+
+
+def _check_rights(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
+    """Repeat the preemptions of a plan that is held to kube-scheduler's rights."""
+    if plan.scheduler == "optimal" and plan.stats.admissible and plan.evictions and is_held(cluster):
+        outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
+        holds = is_steered_run(cluster, outcome) or greedy_outcome(cluster)[0].moves == outcome.moves
+        detail = (
+            "its cycles were repeated" if holds else "its cycles choose other victims, or none; solve again"
+        )
+        yield Finding("kube-scheduler could make these preemptions", holds, detail)
 
 
 def _unchecked_objects(plan: Plan) -> Iterator[Finding]:

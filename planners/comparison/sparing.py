@@ -10,7 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
-from ...framework.planning.rights.needed_victims import beyond_rights
+from ...framework.planning.rights.obstacles import may_preempt_under_rights
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
@@ -20,6 +20,7 @@ from ...solver.plans.apply import apply_move, deallocate, fits, new_allocations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import Outcome
 from ...solver.plans.preemptors import preemptor_by_victim
+from ...solver.steering.run import is_steered_run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -75,9 +76,12 @@ def spare_violating_victims(solved: SolvedRound) -> tuple[Outcome, ObjectiveVect
             allocations=new_allocations(State.initial(cluster), end),
         )
         value = evaluate_outcome(cluster, outcome, end=end)
-        if not value.violates:
+        if value.violates:
+            moves = _without_steps_of(moves, set(value.violates))
+        elif may_preempt_under_rights(cluster) and not is_steered_run(cluster, outcome):
+            moves = _without_steps_of(moves, set(outcome.victims))
+        else:
             return outcome, value
-        moves = _without_steps_of(moves, set(value.violates))
 
 
 def _without_steps_of(moves: Sequence[Move], pods: set[int]) -> list[Move]:
@@ -105,7 +109,6 @@ def _inadmissible_pods(
     placed, victims = bound_nodes(moves), preemptor_of.keys()
     return {
         *(victim for victim, preemptor in preemptor_of.items() if preemptor is None),
-        *beyond_rights(cluster, placed, victims),
         *(i for group in broken_groups(cluster, placed, victims) for i in group.members if i in placed),
         *(i for group in partly_evicted(cluster, victims) for i in group.evicted_together if i in victims),
     }

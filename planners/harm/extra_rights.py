@@ -1,38 +1,40 @@
 """Find the placements of a plan that rely on a preemption which kube-scheduler does not make.
 
-The evictions that it would not make are taken out of the plan, and the rest is passed through the filters.
-A pod *relies* on a right if it then no longer fits its node, or if its gang no longer starts.
+The plan steers kube-scheduler's cycles (`solver.steering`). A nominated pod *relies* on a right if they do
+not give it its node, and so do the other members of its group.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from ...framework.definitions import rights
-from ...framework.planning.measures.group_rules import broken_groups
-from ...framework.planning.rights.needed_victims import needless_victims
-from ...framework.planning.rights.obstacles import free_devices
+from ...framework.planning.rights.obstacles import needs_devices
 from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.rules.rights import is_held, reach_of
-from ...framework.state.moves import Bind, Deallocate
-from ...framework.state.state import NO_ALLOCATIONS, State
 from ...models.plan import ExtraRight
-from ...solver.plans.apply import apply_move, deallocate, fits
+from ...solver.deadline import Deadline
+from ...solver.plans.nominations import with_roles
+from ...solver.plans.objective import evaluate_outcome
+from ...solver.steering.run import Guide, SteeredRun, units_by_priority
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Iterator
 
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
     from ...solver.plans.outcome import Outcome, SolvedRound
+
+# The time for the cycles of a plan that comes without a time limit.
+_SECONDS: Final = 3.0
 
 
 def with_extra_rights(solved: SolvedRound, plan: Plan | None = None) -> Plan:
     """Return a round's plan, or a later version of it, with its `extra_rights`."""
     cluster = solved.cluster
     pods_by_key: dict[tuple[str, int], list[str]] = defaultdict(list)
-    for i, right in relying_pods(cluster, solved.outcome).items():
+    for i, right in relying_pods(cluster, solved.outcome, solved.note_seconds).items():
         pods_by_key[right.name, cluster.pods[i].priority].append(cluster.pods[i].key)
     entries = (
         ExtraRight(right=name, priority=priority, pods=tuple(sorted(pods)))
@@ -41,62 +43,48 @@ def with_extra_rights(solved: SolvedRound, plan: Plan | None = None) -> Plan:
     return (plan or solved.plan).model_copy(update={"extra_rights": tuple(entries)})
 
 
-def relying_pods(cluster: Cluster, outcome: Outcome) -> dict[int, rights.Right]:
-    """Return the right on which each such pod of an admissible plan relies."""
+def relying_pods(cluster: Cluster, outcome: Outcome, seconds: float = _SECONDS) -> dict[int, rights.Right]:
+    """Return the right on which each such pod of an admissible plan relies.
+
+    If the cycles take more than some `seconds`, the result lacks the right that only they can show.
+    """
+    if is_held(cluster) or not (outcome.admissible and outcome.victims):
+        return {}
+    guide, deadline = Guide.of(outcome), Deadline.after(seconds)
+    units, run = units_by_priority(cluster, guide.nodes), SteeredRun(cluster, guide, deadline)
+    run.follow(units)
+    fallback = None if deadline.expired else rights.BEYOND_NEED
+    named = dict(_named_rights(cluster, outcome))
     relying: dict[int, rights.Right] = {}
-    if is_held(cluster) or not outcome.admissible:
+    for unit in units:
+        own = [named[i] for i in unit if i in named and i not in run.placed]
+        if own and (right := next(filter(None, own), fallback)):
+            relying |= dict.fromkeys(unit, right)
+    # Other victims than the plan's matter only if they cost more.
+    others = [i for i, victims in run.victims_of.items() if not outcome.victims.keys() >= set(victims)]
+    if relying or not (others and fallback):
         return relying
-    placed, victims = dict(outcome.placed), set(outcome.victims)
-    while spared := {v for each in needless_victims(cluster, placed, victims) for v in each.victims}:
-        victims -= spared
-        rejected = _rejected(cluster, outcome, placed, victims)
-        relying |= {i: right for i, right in rejected.items() if right is not None}
-        placed = {i: node for i, node in placed.items() if i not in rejected}
-        for group in broken_groups(cluster, placed, victims):
-            right = next((relying[i] for i in group.members if i in relying), None)
-            for i in group.members:
-                if placed.pop(i, None) is not None and right is not None:
-                    relying[i] = right
-    return relying
+    costs = evaluate_outcome(cluster, run.outcome(), end=run.state).costs
+    return dict.fromkeys(others, fallback) if costs > evaluate_outcome(cluster, outcome).costs else {}
 
 
-def _rejected(
-    cluster: Cluster, outcome: Outcome, placed: Collection[int], victims: Collection[int]
-) -> dict[int, rights.Right | None]:
-    """Apply some of a plan's steps. Return the pods that do not fit, each with the right that it lacks."""
-    spared_on: dict[int, list[int]] = defaultdict(list)
-    for v in outcome.victims.keys() - victims:
-        spared_on[cluster.pods[v].initial_node].append(v)
-    state, rejected = State.initial(cluster), {}
-    for move in outcome.moves:
-        if isinstance(move, Deallocate):
-            deallocate(cluster, state, [move.claim])
-        elif not isinstance(move, Bind):
-            if move.pod in victims:
-                apply_move(cluster, state, move)
-        elif move.pod in placed:
-            choices = (outcome.allocations, NO_ALLOCATIONS) if outcome.allocations else (NO_ALLOCATIONS,)
-            chosen = next((each for each in choices if fits(cluster, state, move.pod, move.node, each)), None)
-            if chosen is None:
-                rejected[move.pod] = _right_of(state, move, spared_on.get(move.node, ()), spared_on.values())
-            else:
-                apply_move(cluster, state, move, chosen)
-    return rejected
-
-
-def _right_of(
-    state: State, move: Bind, spared_here: Collection[int], spared: Iterable[Collection[int]]
-) -> rights.Right | None:
-    cluster = state.cluster
-    if (right := reach_of(cluster, move.pod).right) is not None:
-        return right
-    if free_devices(state, move.pod, move.node) is None:
-        return rights.FOR_DEVICE
-    priority = cluster.pods[move.pod].priority
-    if any(cluster.pods[v].terminating and cluster.pods[v].priority >= priority for v in spared_here):
-        return rights.OF_TERMINATING
-    if cluster.pods[move.pod].pod.spec.queueing and any(
-        queue_class_of(cluster, v) for on in spared for v in on
-    ):
-        return rights.BY_QUEUE
-    return rights.BEYOND_NEED if spared_here else None
+def _named_rights(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, rights.Right | None]]:
+    """Yield each pod that may use an eviction, with a right that would explain why its cycle fails."""
+    pods = cluster.pods
+    victims_on: dict[int, list[int]] = defaultdict(list)
+    for victim in outcome.victims:
+        victims_on[pods[victim].initial_node].append(victim)
+    has_queued_victims = any(queue_class_of(cluster, victim) for victim in outcome.victims)
+    nodes_with_devices = {
+        node for node, own in victims_on.items() if any(needs_devices(cluster, v) for v in own)
+    }
+    for i in with_roles(cluster, outcome).nominations:
+        node = outcome.placed[i]
+        if right := reach_of(cluster, i).right:
+            yield i, right
+        elif needs_devices(cluster, i) and node in nodes_with_devices:
+            yield i, rights.FOR_DEVICE
+        elif any(pods[v].terminating and pods[v].priority >= pods[i].priority for v in victims_on[node]):
+            yield i, rights.OF_TERMINATING
+        else:
+            yield i, rights.BY_QUEUE if has_queued_victims and pods[i].pod.spec.queueing else None

@@ -48,15 +48,12 @@ class Capacities:
         The amount that evicting one pod of each victim class frees.
     uncounted : frozenset of int
         The pod classes with device requests that no dimension describes.
-    first_device : int
-        The dimensions from this one on are devices.
     """
 
     free: Ints
     demand: Ints
     release: Ints
     uncounted: frozenset[int]
-    first_device: int
 
 
 class _Dimension(NamedTuple):
@@ -75,7 +72,6 @@ def capacities_of(problem: Problem) -> Capacities:
 def _build(problem: Problem) -> Capacities:
     uncounted: set[int] = set()
     dimensions = [*_resources(problem), *_attachments(problem), *_static_volumes(problem)]
-    without_devices = set(map(id, dimensions))
     if problem.devices is not None:
         dimensions += _devices(problem, problem.devices, uncounted)
     sizes = np.array([cls.size for cls in problem.classes], dtype=np.int64)
@@ -93,7 +89,6 @@ def _build(problem: Problem) -> Capacities:
         demand=table([d.demand for d, _ in tight], len(sizes)).T,
         release=table([d.release for d, _ in tight], len(problem.victims)).T,
         uncounted=frozenset(uncounted),
-        first_device=sum(id(d) in without_devices for d, _ in tight),
     )
 
 

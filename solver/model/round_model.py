@@ -159,18 +159,6 @@ class RoundModel:
         differs += [self._outside(*item, or_below=False) for item in self._values(relaxing, solution)]
         self.context.model.add_bool_or([literal for literals in differs for literal in literals])
 
-    def exclude_evictions(self, nodes: Sequence[int], solution: Solution) -> None:
-        """Exclude a solution's victims on some nodes, unless further pods are placed there."""
-        ctx, literals = self.context, []
-        for node in nodes:
-            for cls in ctx.classes_on(node):
-                count = solution.counts.get((cls.index, node), 0)
-                literals += self._outside(ctx.counts[cls.index, node], count, or_below=False)
-            for v in ctx.problem.victims_on.get(node, ()):
-                count = solution.evictions.get(v.index, 0)
-                literals += self._outside(ctx.evictions[v.index], count, or_below=True)
-        ctx.model.add_bool_or(literals)
-
     def _values(self, component: Component, solution: Solution) -> Iterator[tuple[cp_model.IntVar, int]]:
         """Yield the variables of a component with their values in a solution."""
         for (cls, node), variable in self.context.counts.items():

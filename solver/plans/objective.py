@@ -21,7 +21,6 @@ from ...framework.planning.measures.weights import placed_weight
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.rules.eviction_units import preemptor_nodes
-from ...framework.rules.rights import preempts_in_round
 from ...framework.rules.victim_levels import charged_level, victim_priorities
 from ...framework.state.moves import Mark
 from ...framework.state.state import State
@@ -180,7 +179,7 @@ def _charges(cluster: Cluster, outcome: Outcome, evicted: Sequence[int]) -> list
     strongest: dict[int, int] = {}  # node -> the highest priority of a preemptor placed there
     has_guards = any(pods[v].min_priority_to_violate_pdb is not None for v in evicted)
     for i, node in outcome.placed.items() if has_guards else ():
-        if preempts_in_round(cluster, i):
+        if pods[i].preempts:
             strongest[node] = max(strongest.get(node, pods[i].priority), pods[i].priority)
     mark_position = {move.pod: k for k, move in enumerate(outcome.moves) if isinstance(move, Mark)}
     names = [

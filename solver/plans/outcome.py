@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
@@ -75,6 +76,8 @@ class SolvedRound:
         The final state of the replay; read-only.
     baseline : (Outcome, tuple) or None
         Greedy's outcome and its tier values, for a finished optimal plan.
+    note_seconds : float
+        The most time for an analysis that only feeds a note.
     """
 
     plan: Plan
@@ -82,6 +85,7 @@ class SolvedRound:
     cluster: Cluster
     end: State
     baseline: tuple[Outcome, tuple[int, ...]] | None = None
+    note_seconds: float = math.inf
 
 
 def dump(cluster: Cluster, outcome: Outcome) -> dict[str, Any]:

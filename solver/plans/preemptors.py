@@ -20,7 +20,6 @@ from ...framework.rules.composites import gang_of
 from ...framework.rules.eviction_units import preemptor_nodes
 from ...framework.rules.preemptor_priority import min_preemptor_priority
 from ...framework.rules.queue_preemption import may_evict
-from ...framework.rules.rights import is_held, scheduler_may_evict
 from ...framework.state.moves import Bind, Leave
 
 if TYPE_CHECKING:
@@ -32,8 +31,6 @@ if TYPE_CHECKING:
 
 def may_preempt(cluster: Cluster, pod: int, victim: int) -> bool:
     """Whether a pod on one of the victim's `preemptor_nodes` may be its preemptor."""
-    if is_held(cluster):
-        return scheduler_may_evict(cluster, pod, victim)
     preemptor = cluster.pods[pod]
     outranks = preemptor.preempts and preemptor.priority >= min_preemptor_priority(cluster, victim)
     return outranks and may_evict(cluster, pod, victim)

@@ -14,7 +14,6 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
 from ...framework.planning.measures.group_rules import group_violation_messages, placements_of
 from ...framework.planning.measures.replicas import exposure_of
-from ...framework.planning.rights.needed_victims import beyond_rights
 from ...framework.rules.composites import Composite
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
@@ -215,8 +214,6 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
             yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
     placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in evicted}
     yield from group_violation_messages(cluster, placed, evicted)
-    for pod in sorted(beyond_rights(cluster, placed, evicted)):
-        yield f"{pods[pod].key} is evicted but is in no preemptor's way, so kube-scheduler would leave it"
 
 
 def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> Outcome:

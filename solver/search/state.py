@@ -21,8 +21,6 @@ import numpy as np
 
 from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
 from ...framework.planning.measures.weights import placed_weight
-from ...framework.planning.rights.needed_victims import beyond_rights, needless_victims
-from ...framework.rules.rights import is_held
 from ...models import tiers
 from ...models.errors import ExtensionError, InternalError
 from ...models.extensions import blamed
@@ -352,8 +350,8 @@ class SearchState:
         problem, chosen = self.problem, assignment.allocations
         result = self.sequencer.order(assignment, self.deadline.fraction(_ORDERING_SHARE))
         moves: Sequence[Move] | None = result.moves
-        if moves is None or beyond_rights(problem.cluster, assignment.placed, assignment.victims):
-            moves = salvage(problem, moves or result.partial, chosen)
+        if moves is None:
+            moves = salvage(problem, result.partial, chosen)
         return result, self.offer(*apply_and_fill(problem, moves, chosen, deadline=self.deadline))
 
     def offer_attempt(self, attempt: Attempt, deadline: Deadline | None = None) -> Outcome | None:
@@ -375,14 +373,6 @@ class SearchState:
         """Turn a solution into a plan, and offer it; `names` are the tiers that the plan is to attain."""
         assignment = assign_pods(self.problem, solution)
         result, value = self.offer_assignment(assignment)
-        cluster = self.problem.cluster
-        if is_held(cluster) and (
-            needless := [*needless_victims(cluster, assignment.placed, assignment.victims)]
-        ):
-            proven = [each.nodes for each in needless if each.is_proven]
-            for nodes in proven:
-                self.model.exclude_evictions(nodes, solution)
-            return Decoded.EXCLUDED if proven else Decoded.FELL_SHORT
         if result.moves is None:
             if result.conflict is None:
                 return Decoded.FELL_SHORT

@@ -24,7 +24,6 @@ from support.generators.rounds import tiny, tiny_rounds
 from support.generators.variants import (
     evicted_whole,
     group_preemption,
-    held,
     on_1_34,
     preempting,
     terminating,
@@ -76,14 +75,7 @@ TERMINATING = [
     terminating(each)
     for each in (tiny, tiny_devices, tiny_mixed, tiny_groups, tiny_limits, tiny_volumes, tiny_wholes)
 ]
-HELD = [
-    held(each)
-    for each in (
-        *(tiny, tiny_guards, tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny_wholes, tiny_quotas),
-        *(group_preemption(tiny_groups), on_1_34(tiny_groups), terminating(tiny), tiny_wholes_in_trees),
-    )
-]
-HELD_AND_FULL = [held(tiny_full_cards), held(tiny_full_racks)]
+FULL = [tiny_full_cards, tiny_full_racks]
 MAY_BE_UNSUPPORTED = (tiny_profiled, tiny_gated)
 
 # (generator, configuration, seeds). A normal run takes `few` seeds, and `pytest --sweep` takes `full`.
@@ -109,9 +101,8 @@ SWEEPS = [
     (tiny_whole_trees, DEFAULT, seeds(few=30, full=80)),
     (preempting(tiny), DEFAULT, range(80)),
     *((generator, DEFAULT, seeds(few=2, full=60)) for generator in TERMINATING),
-    *((generator, DEFAULT, seeds(few=3, full=60)) for generator in HELD),
-    *((generator, DEFAULT, seeds(few=20, full=150)) for generator in HELD_AND_FULL),
-    *((generator, AS_LARGE_METERED, seeds(few=5, full=40, first=1000)) for generator in HELD_AND_FULL),
+    *((generator, DEFAULT, seeds(few=20, full=150)) for generator in FULL),
+    *((generator, AS_LARGE_METERED, seeds(few=5, full=40, first=1000)) for generator in FULL),
     # Weighted rounds take even seeds in one configuration and odd seeds in the other.
     *((generator, DEFAULT, seeds(few=3, full=58, first=2)[::2]) for generator in WEIGHTED),
     *((generator, AS_LARGE, seeds(few=4, full=59, first=1)[::2]) for generator in WEIGHTED),

@@ -5,29 +5,22 @@ from dataclasses import replace
 import pytest
 import yaml
 from click.testing import CliRunner
-from support.assertions.plans import OPTIONS, check_optimal
+from support.assertions.plans import OPTIONS, solve_and_replay
 from support.builders.core import cluster, group, manifest, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
-from support.generators.eviction_limits import tiny_limits
-from support.generators.rights import tiny_full_cards, tiny_full_racks
-from support.generators.rounds import tiny
-from support.generators.variants import held, preempting, terminating
 from support.paths import ROOT
 from support.runners.rendering import rendered
-from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.cli import main
-from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions import rights
 from kubestow.framework.definitions.releases import RELEASES
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion
+from kubestow.planners.check.plans import check_plan
 from kubestow.planners.harm.extra_rights import relying_pods
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.solver.api import solve, solve_round
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
-from kubestow.solver.plans.replay import ReplayFailure, replay, replay_moves
 
 HELD = EvictionLimits(rights="kube-scheduler")
 FULL_NODE = (node("n", cpu="4").label(rack="r"), pod("old").req(cpu="4").on("n"))
@@ -70,7 +63,7 @@ def test_greedy_and_the_held_optimum_lack_the_rights_in_the_table(right, release
     if right is rights.FOR_TOPOLOGY_GROUP and cycle in rights.FOR_GROUP.lacked_by:
         right = rights.FOR_GROUP
     solved = solve_round(snapshot, OPTIONS)
-    optimal, greedy = check_optimal(replace(snapshot, limits=HELD))
+    optimal, greedy = solve_and_replay(replace(snapshot, limits=HELD))
     is_lacked = cycle in right.lacked_by
     assert len(optimal.placed()) == len(greedy.placed())
     assert (len(solved.plan.placed()) > len(greedy.placed())) == is_lacked
@@ -81,44 +74,25 @@ def test_member_above_its_groups_priority_does_not_preempt_in_1_36():
     snapshot = gang(priority=0)
     solved = solve_round(snapshot, OPTIONS)
     assert set(relying_pods(solved.cluster, solved.outcome).values()) == {rights.FOR_MEMBER}
-    assert [plan.placed() for plan in check_optimal(replace(snapshot, limits=HELD))] == [{}, {}]
+    assert [plan.placed() for plan in solve_and_replay(replace(snapshot, limits=HELD))] == [{}, {}]
 
 
 def test_small_preemptor_cannot_evict_for_a_pod_that_needs_the_device():
     snapshot = full_card([pod("small").req(cpu="1").priority(10)])
-    optimal, _ = check_optimal(replace(snapshot, limits=HELD))
+    optimal, _ = solve_and_replay(replace(snapshot, limits=HELD))
     assert list(optimal.placed()) == ["default/small"]
     forged = solve(snapshot, OPTIONS).model_copy(update={"limits": HELD.document()})
-    with pytest.raises(ReplayFailure, match="default/old is evicted but is in no preemptor's way"):
-        replay(build_cluster(replace(snapshot, limits=HELD)), forged)
+    findings = check_plan(replace(snapshot, limits=HELD), forged)
+    assert "kube-scheduler could make these preemptions" in [
+        each.claim for each in findings if each.holds is False
+    ]
 
 
 def test_later_pod_may_take_the_device_of_anothers_victim():
     snapshot = full_card([pod("large").req(cpu="3").priority(10)], cpu="4")
-    optimal, greedy = check_optimal(replace(snapshot, limits=HELD))
+    optimal, greedy = solve_and_replay(replace(snapshot, limits=HELD))
     assert greedy.stats.admissible
     assert len(optimal.placed()) == len(greedy.placed()) == 2
-
-
-@pytest.mark.parametrize("seed", seeds(few=40, full=400))
-@pytest.mark.parametrize("generator", [tiny_full_cards, tiny_full_racks])
-def test_greedy_is_as_admissible_under_its_own_rights(generator, seed):
-    verdicts = [
-        greedy_outcome(build_cluster(each(seed)))[0].admissible for each in (generator, held(generator))
-    ]
-    assert verdicts[0] == verdicts[1]
-
-
-@pytest.mark.parametrize("generator, number", [(preempting(tiny), 250), (terminating(tiny_limits), 122)])
-def test_greedy_is_inadmissible_if_its_plan_fits_with_one_victim_less(generator, number):
-    """A nominated pod ends elsewhere; and a second preemptor does not count on the first one's victim."""
-    snapshot = held(generator)(number)
-    indexed = build_cluster(snapshot)
-    outcome, _ = greedy_outcome(indexed)
-    spared = next(iter(outcome.victims))
-    assert not outcome.admissible
-    assert not replay_moves(indexed, [move for move in outcome.moves if move.pod != spared], {}).error
-    check_optimal(snapshot)
 
 
 def test_compare_and_explain_name_the_right_as_the_cause():

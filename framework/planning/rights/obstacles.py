@@ -5,26 +5,26 @@ N is the number of nodes, and R of resources. An *amount* has R + 1 entries, the
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from ...cycle.equivalent_pods import equivalence_key
 from ...cycle.runtime import framework_for
-from ...definitions import names
 from ...definitions.status import Status
-from ...dra.extended import device_backed_resources, nodes_with_allocatable
+from ...dra.extended import device_backed_resources
 from ...dra.index import device_index
+from ...dra.pod_claims import UnusableClaimError
 from ...index.caches import Dependency, cached
-from ...plugins import Scope
 from ...plugins.node_resources_fit import NodeResourcesFit, resource_demand
 from ...rules.eviction_units import eviction_units
 from ...rules.queue_preemption import pods_with_queue_class
-from ...rules.rights import is_preemptor, reach_of, scheduler_may_evict
+from ...rules.rights import is_held, is_preemptor, reach_of
 from ...state.state import State
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Mapping, Sequence
+    from collections.abc import Hashable, Iterator, Mapping
 
     from numpy.typing import NDArray
 
@@ -57,17 +57,6 @@ def usage_of(cluster: Cluster, i: int) -> tuple[int, ...]:
     return *cluster.pods[i].usage, 1
 
 
-def demand_of(cluster: Cluster, i: int, n: int) -> tuple[int, ...]:
-    """Return the amount that must be free on a node for a pod; devices may serve some of its requests."""
-    if (checked := resource_demand(cluster, i)) is None:
-        return (0,) * (len(cluster.resources) + 1)
-    demand = [*checked, 1]
-    for name in device_backed_resources(cluster, i):
-        if not nodes_with_allocatable(cluster, name)[n]:
-            demand[cluster.resource_index[name]] = 0
-    return tuple(demand)
-
-
 def needs_devices(cluster: Cluster, i: int) -> bool:
     """Whether a pod has ResourceClaims, or requests a resource that devices may serve."""
     index = device_index(cluster)
@@ -93,31 +82,9 @@ def _filters_on_pods(cluster: Cluster, i: int) -> Iterator[tuple[FilterPlugin, A
             yield plugin, data, relevant
 
 
-def conflicting_pods(cluster: Cluster, i: int, n: int, new_pods: Sequence[int]) -> set[int]:
-    """Return the running pods of node n that kube-scheduler may evict for pod i because of a filter.
-
-    Such a filter, as for anti-affinity or host ports, rejects the pod beside the node's running and new pods.
-    One that counts the new pods of other nodes, as for topology spread, is assumed to reject it.
-    """
-    state = start_state(cluster)
-    candidates = [v for v in state.pods_on(n) if scheduler_may_evict(cluster, i, v)]
-    conflicting: set[int] = set()
-    for plugin, data, relevant in _filters_on_pods(cluster, i) if candidates else ():
-        is_custom = plugin.name not in names.BUILT_IN
-        if not (plugin.name == names.POD_TOPOLOGY_SPREAD or (is_custom and plugin.scope is Scope.CLUSTER)):
-            fork = plugin.fork(data, state, i, n)
-            for j in new_pods:
-                if j != i:
-                    plugin.add(fork, j)
-            if not plugin.check(fork):
-                continue
-        conflicting.update(np.compress(np.isin(candidates, relevant.pods), candidates).tolist())
-    return conflicting
-
-
 @cached(Dependency.STRUCTURE, key=lambda cluster, i: cluster.pods[i].cls_ignoring_claims)
 def nodes_with_conflicts(cluster: Cluster, i: int) -> Bools:
-    """Return the nodes on which pod i may have `conflicting_pods`; bool[N], shared."""
+    """Return the nodes on which pod i may evict a pod for a filter other than resources; bool[N], shared."""
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
     for _, _, relevant in _filters_on_pods(cluster, i) if is_preemptor(cluster, i) else ():
         nodes = start_state(cluster).node_of[relevant.below(reach_of(cluster, i).below)]
@@ -137,17 +104,36 @@ def early_nodes(cluster: Cluster, i: int) -> Bools:
         for r, amount in enumerate((*demand, 1)):
             if amount > 0 and r not in served:
                 mask &= free_amounts(cluster)[r] >= amount
-    if needs_devices(cluster, i):
+    if needs_devices(cluster, i) and _has_only_local_devices(cluster, i):
         for n in np.flatnonzero(mask).tolist():
             mask[n] = free_devices(start_state(cluster), i, n) is not None
     return cluster.arrays.shared(mask)
+
+
+def _has_only_local_devices(cluster: Cluster, i: int) -> bool:
+    """Whether no eviction on one node can give a pod devices on another, by freeing them or its claim."""
+    index, claims = device_index(cluster), start_state(cluster).claims
+    assert index is not None
+    assert claims is not None
+    with suppress(UnusableClaimError):
+        if any(claim.key in claims.allocations for claim in index.claims_of(i)):
+            return False
+    return all(each.spec.node_name for each in cluster.snapshot.resource_slices)
+
+
+def may_preempt_under_rights(cluster: Cluster) -> bool:
+    """Whether a round is held to kube-scheduler's rights, and a preemption may be possible."""
+    if not is_held(cluster) or cluster.snapshot.limits.evictions == 0:
+        return False
+    return not never_needed_mask(cluster)[list(cluster.bound)].all()
 
 
 @cached(Dependency.STRUCTURE)
 def never_needed_mask(cluster: Cluster) -> Bools:
     """Return the running pods that kube-scheduler could evict in no plan; bool[P].
 
-    These are the pods that only a queueing system evicts, and those on nodes where no preemption starts.
+    These are the pods that only a queueing system evicts, those that no preemptor outranks, and those on
+    nodes where no preemption starts.
     """
     state, free = start_state(cluster), free_amounts(cluster)
     sizes: dict[Hashable, list[int]] = {}
@@ -163,10 +149,14 @@ def never_needed_mask(cluster: Cluster) -> Bools:
             is_requested[np.ix_(np.array((*cluster.pods[i].request, 1)) > 0, nodes)] = True
             may_start |= nodes_with_conflicts(cluster, i) & framework_for(cluster, i).static_mask(i)
     may_start |= (is_requested & (usage > free)).any(axis=0)
+    # A nomination of the input takes capacity even if its pod cannot be placed there.
+    may_start[list(State.initial(cluster, nominations=True).nominated.values())] = True
     # A group that is evicted whole may leave for a preemptor on another node.
     may_start[state.node_of[[i for unit in eviction_units(cluster) for i in unit.evicted_together]]] = True
     never_needed = np.zeros(len(cluster.pods), dtype=np.bool_)
     running = list(cluster.bound)
     never_needed[running] = ~may_start[state.node_of[running]]
+    reach = max((reach_of(cluster, i).below for i in cluster.pending), default=cluster.lowest_priority)
+    never_needed[[v for v in running if cluster.pods[v].priority >= reach]] = True
     never_needed[pods_with_queue_class(cluster)] = True
     return never_needed

@@ -18,16 +18,19 @@ from typing import TYPE_CHECKING
 from ....encoders.build import build_problem
 from ....framework.build import build_cluster
 from ....framework.definitions.resources import CPU
+from ....framework.planning.rights.obstacles import may_preempt_under_rights
 from ....framework.rules.groups import group_of
 from ....framework.rules.supported import require_supported
 from ....models.tiers import ASKED
 from ....solver.deadline import Deadline, monotonic
 from ....solver.decomposition.search import search_round
 from ....solver.options import SolveOptions
+from ....solver.plans.nominations import with_roles
 from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.search.tier_search import RoundSearch
+from ....solver.steering.run import Guide, SteeredRun, units_by_priority
 from .pod_dependencies import enabling_pods, pods_selected_by_rules, with_group_members
 from .witness import heuristic_plans, plans_after_another_pod
 
@@ -194,6 +197,12 @@ def _likely_enablers(cluster: Cluster, pods_to_place: Sequence[int], enablers: S
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, ignores_other_pending: bool) -> Placeability:
     """Return the answer YES if the plan passes its replay; a plan that fails proves nothing."""
+    if outcome.victims and may_preempt_under_rights(cluster):
+        guide = Guide.of(outcome)
+        steered = SteeredRun(cluster, guide)
+        steered.follow(units_by_priority(cluster, guide.nodes))
+        steered.complete(list(guide.nodes))
+        outcome = with_roles(cluster, steered.outcome())
     run = replay_moves(cluster, outcome.moves, outcome.allocations)
     valid = (
         not run.error

@@ -78,7 +78,6 @@ def _unbounded_capacities(problem: Problem) -> Capacities:
         demand=np.array(demand, dtype=object).reshape(shape),
         release=np.array([victim.usage for victim in problem.victims], dtype=object).reshape(shape),
         uncounted=frozenset(),
-        first_device=len(problem.initial_free),
     )
 
 

@@ -43,7 +43,6 @@ from kubestow.framework.rules.groups import group_of
 from kubestow.framework.rules.spread import constraints_of, spread_matches
 from kubestow.framework.state.moves import Bind, Deallocate, Leave, Mark
 from kubestow.framework.state.state import State
-from support.oracle import rights
 from support.oracle.allotments import AllocationEnumerator
 from support.oracle.exhaustive_devices import Devices
 from support.oracle.group_valuation import nodes_of_preemptors
@@ -212,8 +211,6 @@ class _PlanSearch:
         return topmost or (group.index if group.min_count is not None else None)
 
     def _may_preempt(self, pod, victim):
-        if rights.is_held(self.cluster):
-            return rights.may_evict(self.cluster, pod, victim)
         preemptor = self.cluster.pods[pod]
         outranks = preemptor.priority > self.cluster.pods[victim].priority
         return (
@@ -437,17 +434,9 @@ class _PlanSearch:
         """Return the tiers of the current plan, or None if it breaks a guard or a rule of a pod group."""
         return tiers_of(self.cluster, self.placed, self._evicted(), self.prefer, self.allocations)
 
-    def _is_within_rights(self):
-        cluster = self.cluster
-        return not rights.is_held(cluster) or rights.all_victims_are_needed(
-            cluster, self.placed, self._evicted()
-        )
-
     def _record_plan(self):
         tiers = self._tiers()
         if tiers is not None and costs(tiers) < self.best_costs:
-            if not self._is_within_rights():
-                return
             self.best_tiers, self.best_costs = tiers, costs(tiers)
             self.best_moves, self.best_allocations = tuple(self.moves), dict(self.allocations)
 
@@ -463,5 +452,5 @@ class _Enumeration(_PlanSearch):
         return True
 
     def _record_plan(self):
-        if (tiers := self._tiers()) is not None and self._is_within_rights():
+        if (tiers := self._tiers()) is not None:
             self.plans.append(tiers)

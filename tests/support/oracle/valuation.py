@@ -19,7 +19,6 @@ from kubestow.framework.rules.spread import (
     requires_all_keys,
     soft_constraints,
 )
-from support.oracle import rights
 from support.oracle.group_valuation import (
     desired_shortfall,
     has_preferences,
@@ -152,7 +151,6 @@ def _may_violate(cluster, placed, victim):
     return any(
         n in nodes_of_preemptors(cluster, victim)
         and cluster.pods[i].preempts
-        and not (rights.is_held(cluster) and rights.preemption_priority(cluster, i) is None)
         and cluster.pods[i].priority >= min_priority
         for i, n in placed.items()
     )

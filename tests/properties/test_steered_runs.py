@@ -1,0 +1,99 @@
+"""Under kube-scheduler's rights, a plan is a steered run, and no steered run beats a bound."""
+
+from dataclasses import replace
+
+import pytest
+from support.assertions.plans import OPTIONS
+from support.builders.core import cluster, node, pod
+from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
+from support.generators.devices import tiny_devices, tiny_mixed
+from support.generators.eviction_limits import tiny_limits
+from support.generators.groups import tiny_groups
+from support.generators.guards import tiny_guards
+from support.generators.packing import tiny_packing
+from support.generators.quotas import tiny_quotas
+from support.generators.rights import tiny_full_cards, tiny_full_racks
+from support.generators.rounds import tiny
+from support.generators.variants import group_preemption, held, on_1_34, preempting, terminating
+from support.generators.volumes import tiny_volumes
+from support.generators.whole_groups import tiny_wholes, tiny_wholes_in_trees
+from support.oracle.rights import steered_runs
+from support.sweeps import seeds
+
+from kubestow.framework.state.state import State
+from kubestow.models.eviction_limits import EvictionLimits
+from kubestow.planners.check.plans import check_plan
+from kubestow.solver.api import solve, solve_round
+from kubestow.solver.plans.apply import new_allocations
+from kubestow.solver.plans.objective import evaluate_outcome
+from kubestow.solver.plans.outcome import Outcome
+from kubestow.solver.plans.replay import inadmissible
+
+HELD = EvictionLimits(rights="kube-scheduler")
+# The oracle has every run of these, and omits choices of devices, volumes and groups' nodes in the others.
+PLAIN = [tiny, preempting(tiny), terminating(tiny), tiny_guards, tiny_limits]
+OTHERS = [
+    *(tiny_groups, tiny_devices, tiny_mixed, tiny_volumes, tiny_wholes, tiny_quotas, tiny_wholes_in_trees),
+    *(group_preemption(tiny_groups), on_1_34(tiny_groups), tiny_full_cards, tiny_full_racks),
+]
+
+
+@pytest.mark.parametrize("seed", seeds(few=8, full=100))
+@pytest.mark.parametrize("generator", PLAIN + OTHERS)
+def test_plan_and_bounds_agree_with_all_steered_runs(generator, seed):
+    snapshot = held(generator)(seed)
+    solved = solve_round(snapshot, replace(OPTIONS, work_limit=5))
+    indexed, plan, costs = solved.cluster, solved.plan, {}
+    for moves, end in steered_runs(indexed):
+        outcome = Outcome.without_roles(moves, new_allocations(State.initial(indexed), end))
+        value = evaluate_outcome(indexed, outcome, end=end)
+        if value.within_limits and not any(inadmissible(indexed, moves)):
+            costs[end.node_of.tobytes()] = value.costs
+    own = evaluate_outcome(indexed, solved.outcome).costs
+    for k, tier in enumerate(plan.tiers):
+        bound = -tier.bound if tier.sense == "max" else tier.bound
+        assert all(each[k] >= bound for each in costs.values() if each[:k] == own[:k])
+    assert all(finding.holds is not False for finding in check_plan(snapshot, plan))
+    if generator in PLAIN:
+        assert own <= min(costs.values())
+        assert solved.end.node_of.tobytes() in costs or solved.outcome.moves == solved.baseline[0].moves
+
+
+@pytest.mark.parametrize("seed", seeds(few=3, full=30))
+def test_without_possible_victims_the_answer_is_that_of_full_rights(seed):
+    snapshot = tiny_packing(seed)
+    snapshot = replace(snapshot, pods=tuple(each for each in snapshot.pods if not each.spec.node_name))
+    full, equal = (
+        solve(each, replace(OPTIONS, work_limit=5)) for each in (snapshot, replace(snapshot, limits=HELD))
+    )
+    assert (equal.steps, equal.tiers) == (full.steps, full.tiers)
+
+
+def solve_held(snapshot):
+    return solve(replace(snapshot, limits=HELD), OPTIONS)
+
+
+def test_pod_that_fits_an_empty_node_does_not_preempt():
+    holder = running_share("old", "a", "g0", "1000", cpu="3")
+    others = [node("b", cpu="4"), pod("gateway").req(cpu="2").priority(10)]
+    plan = solve_held(
+        round_of(gpu_node("a", "1000", cpu="4"), holder, pod_with_share("llm", "500", priority=10), others)
+    )
+    assert (plan.placed(), plan.evictions) == ({"default/gateway": "b"}, ())
+
+
+def test_victims_are_those_of_the_dry_run_and_the_answer_is_a_range():
+    """The dry run reprieves the oldest pod first, although its eviction alone would do."""
+    running = [pod("large").req(cpu="2").created(0), pod("small").req(cpu="1").created(1).times(2)]
+    plan = solve_held(
+        cluster(node("n", cpu="4"), *(each.on("n") for each in running), pod("new").req(cpu="2").priority(10))
+    )
+    [tier] = [tier for tier in plan.tiers if tier.name.startswith("evicted")]
+    assert (tier.value, tier.bound) == (2, 1)
+
+
+def test_bound_admits_a_pod_that_takes_the_place_of_a_preemptor():
+    holder = running_share("old", "a", "g0", "1000", cpu="4")
+    llm = pod_with_share("llm", "500", priority=20, cpu="3")
+    other = [node("0", cpu="4"), pod("batch").req(cpu="4").on("0"), pod("etl").req(cpu="3").priority(10)]
+    assert solve_held(round_of(other, gpu_node("a", "1000", cpu="4"), holder, llm)).tiers[0].bound == 1
