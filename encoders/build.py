@@ -7,7 +7,7 @@ filters that do not depend on other pods. `victim_classes` groups the running po
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 
 import numpy as np
 
@@ -22,13 +22,13 @@ from ..framework.rules.budgets import budgets
 from ..framework.state.state import State
 from ..framework.volumes.signature import VolumeSignatures
 from ..models.checkpoints import with_checkpoints
-from ..models.extensions import ACTIVE
 from ..models.memory import bulk_allocation
 from ..models.progress import ProgressListener, ignore_progress
-from . import ENCODERS, encode
+from . import ENCODERS
 from .device_problem import may_merge
 from .devices.build import device_problem
 from .family import no_limit
+from .linear_rules import custom_rows
 from .node_limits import NodeLimitsPool
 from .problem import PodClass, Problem, TierCosts, by_node
 from .tier_costs import read_costs
@@ -41,10 +41,6 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from .device_problem import DeviceProblem
     from .mobility import Mobility
-
-
-# Creating more variables only to validate an encoder would delay the search too much.
-_MAX_VALIDATED_VARIABLES: Final = 200_000
 
 
 @bulk_allocation()
@@ -60,7 +56,7 @@ def build_problem(
     """
     listener("finding classes: pods")
     problem = _grouped(cluster, listener, mobility, tier_costs(cluster) if mobility is None else {})
-    _validate_custom_constraints(problem)
+    custom_rows(problem)  # a search that builds no model would miss their encoders' mistakes
     return problem
 
 
@@ -122,9 +118,9 @@ def _grouped(
 def _with_claim_leaders(
     devices: DeviceProblem, pods_by_key: dict[Hashable, list[int]]
 ) -> Iterator[tuple[Hashable, list[int]]]:
-    """Fill `claim_leaders`, and give each a class of its own, to which a search can charge the share."""
+    """Fill `claim_leaders`, and give each a class of its own, to which a search can charge the devices."""
     infos = devices.cluster.pods
-    for claim, users in devices.common.items() if any(kind.shared for kind in devices.kinds) else ():
+    for claim, users in devices.common.items():
         is_only_claim = all(len(infos[i].pod.spec.resource_claims) == 1 for i in users)
         if len(users) > 1 and is_only_claim and claim not in devices.claims.allocations:
             devices.claim_leaders[min(users, key=lambda i: (-infos[i].priority, i))] = claim
@@ -135,14 +131,6 @@ def _with_claim_leaders(
             yield (key, leader), [leader]
         if others := [i for i in pods if i not in devices.claim_leaders]:
             yield key, others
-
-
-def _validate_custom_constraints(problem: Problem) -> None:
-    """Run custom constraints' encoders, because a search that builds no model would miss their mistakes."""
-    names = {extension.name for extension in ACTIVE if extension.kind == "constraint"}
-    families = [family for family in ENCODERS if family.name in names and family.applies(problem)]
-    if families and sum(int(cls.mask.sum()) for cls in problem.classes) <= _MAX_VALIDATED_VARIABLES:
-        encode(problem, families=ENCODERS if problem.devices else families)
 
 
 def _refined_class_key(

@@ -26,12 +26,15 @@ from ...framework.volumes.unbound_volumes import VolumeRequirements, unbound_vol
 from ...models.checkpoints import with_checkpoints
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Sequence
+    from collections.abc import Container, Hashable, Iterator, Sequence
 
-    from ...encoders.device_problem import DeviceProblem
+    from ...encoders.device_problem import DeviceKind, DeviceProblem
     from ...encoders.problem import PodClass, Problem
     from ...framework.definitions.arrays import Ints
     from ...framework.dra.claims import Alternative
+
+DeviceSet = frozenset[tuple[int, int]]
+"""Pairs of a node and a device kind."""
 
 
 @dataclass(frozen=True)
@@ -70,10 +73,9 @@ def capacities_of(problem: Problem) -> Capacities:
 
 
 def _build(problem: Problem) -> Capacities:
-    uncounted: set[int] = set()
     dimensions = [*_resources(problem), *_attachments(problem), *_static_volumes(problem)]
     if problem.devices is not None:
-        dimensions += _devices(problem, problem.devices, uncounted)
+        dimensions += _devices(problem, problem.devices)
     sizes = np.array([cls.size for cls in problem.classes], dtype=np.int64)
     totals = [int(np.dot(sizes, dimension.demand)) for dimension in dimensions]
     # Keep only the dimensions that can be exceeded, each with the total demand of all pending pods.
@@ -88,7 +90,7 @@ def _build(problem: Problem) -> Capacities:
         free=table([np.minimum(d.free, total) for d, total in tight], problem.cluster.n_nodes),
         demand=table([d.demand for d, _ in tight], len(sizes)).T,
         release=table([d.release for d, _ in tight], len(problem.victims)).T,
-        uncounted=frozenset(uncounted),
+        uncounted=frozenset(device_demands(problem).uncounted if problem.devices else ()),
     )
 
 
@@ -187,14 +189,25 @@ def device_requests(
     return countable, len(countable) == len(requests) and not has_other_claims
 
 
-def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> Iterator[_Dimension]:
-    """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects.
+class DeviceDemands(NamedTuple):
+    """The sets of devices that requests select. A device *kind* is a set of equivalent devices."""
 
-    A device *kind* is a set of equivalent devices, and its `holder` is the claim that they are allocated to.
-    Classes with requests that no dimension counts are added to `uncounted`.
-    """
-    selected: dict[Hashable, frozenset[tuple[int, int]]] = {}  # pairs of a node and a device kind
-    demand_by_devices: dict[frozenset[tuple[int, int]], Counter[int]] = {}
+    by_devices: dict[DeviceSet, Counter[int]]  # the devices that each class needs of a set
+    local: list[DeviceSet]  # the sets of exclusive, node-local devices
+    uncounted: set[int]  # the classes with other requests
+
+
+def device_demands(problem: Problem) -> DeviceDemands:
+    """Return the demands of a problem that has devices."""
+    devices = problem.devices
+    assert devices is not None
+    return problem.memo("device demands", lambda: _device_demands(problem, devices))
+
+
+def _device_demands(problem: Problem, devices: DeviceProblem) -> DeviceDemands:
+    uncounted: set[int] = set()
+    selected: dict[Hashable, DeviceSet] = {}
+    demand_by_devices: dict[DeviceSet, Counter[int]] = {}
     shared_kinds = {kind.index for kind in devices.kinds if kind.shared or kind.is_multi_node}
     for cls in with_checkpoints(problem.classes_filtered_by(names.DYNAMIC_RESOURCES, problem.classes)):
         requests, all_countable = device_requests(devices, cls, devices.private_claims.get(cls.pod, ()))
@@ -212,30 +225,39 @@ def _devices(problem: Problem, devices: DeviceProblem, uncounted: set[int]) -> I
                 )
             min_devices = min(alternative.count for alternative in alternatives)
             demand_by_devices.setdefault(selected[key], Counter())[cls.index] += min_devices
-    victim_of = problem.victim_of
-    for device_set, counts in demand_by_devices.items():
-        if any(k in shared_kinds for _, k in device_set):
-            uncounted.update(counts)
-            continue
-        free = np.zeros(problem.cluster.n_nodes, dtype=np.int64)
-        release = [0] * len(problem.victims)
-        # A device is free if no pod on its node holds it, and is released if only victims hold it.
+    local = [each for each in demand_by_devices if not any(k in shared_kinds for _, k in each)]
+    uncounted.update(*(demand_by_devices[each] for each in demand_by_devices.keys() - local))
+    # Requests that select a subset of some devices compete for them too.
+    by_devices = {
+        own: sum((others for subset, others in demand_by_devices.items() if subset <= own), Counter[int]())
+        for own in demand_by_devices
+    }
+    return DeviceDemands(by_devices, local, uncounted)
+
+
+def releasing_victim(problem: Problem, kind: DeviceKind, nodes: Container[int]) -> tuple[bool, int | None]:
+    """Return whether some devices count as free on some nodes, or else the victim class that frees them."""
+    assert problem.devices is not None
+    if kind.holder is None:
+        return True, None
+    consumers = problem.devices.claims.reserved.get(kind.holder, ())
+    holders = [i for i in consumers if isinstance(i, int) and problem.cluster.pods[i].initial_node in nodes]
+    if not holders:  # if pods move, a holder on another node may leave too
+        return problem.mobility is not None or problem.devices.may_be_free(kind), None
+    # All holders must leave, so crediting the release to any one of them is a relaxation.
+    can_leave = all(i in problem.victim_of for i in holders)
+    return False, problem.victim_of[min(holders)].index if can_leave else None
+
+
+def _devices(problem: Problem, devices: DeviceProblem) -> Iterator[_Dimension]:
+    """Yield a dimension for each distinct set of exclusive, node-local devices that a request selects."""
+    demands = device_demands(problem)
+    for device_set in demands.local:
+        free, release = [0] * problem.cluster.n_nodes, [0] * len(problem.victims)
         for node, k in with_checkpoints(device_set):
-            kind = devices.kinds[k]
-            holders = [
-                i
-                for i in devices.claims.reserved.get(kind.holder or "", ())
-                if isinstance(i, int) and problem.cluster.pods[i].initial_node == node
-            ]
-            if not holders:
-                # If pods move, a holder on another node may leave too, so the devices always count as free.
-                if problem.mobility is not None or devices.may_be_free(kind):
-                    free[node] += len(kind.devices)
-            elif all(i in victim_of for i in holders):
-                # All holders must leave, so crediting the release to any one of them is a relaxation.
-                release[victim_of[min(holders)].index] += len(kind.devices)
-        # Requests that select a subset of these devices compete for them too.
-        demand = sum(
-            (others for subset, others in demand_by_devices.items() if subset <= device_set), Counter[int]()
-        )
-        yield _Dimension(free, [demand[c.index] for c in problem.classes], release)
+            is_free, victim = releasing_victim(problem, kind := devices.kinds[k], (node,))
+            free[node] += is_free * len(kind.devices)
+            if victim is not None:
+                release[victim] += len(kind.devices)
+        demand = demands.by_devices[device_set]
+        yield _Dimension(np.array(free, dtype=np.int64), [demand[c.index] for c in problem.classes], release)

@@ -88,6 +88,8 @@ class DomainCounter:
     late : collection of int
         Matching pending classes that are bound after the carriers of their domain. They raise the minimum of
         a spread constraint, but do not count against its limit.
+    weights : mapping, optional
+        For a ceiling of local search, how often one pod of each matching class counts.
     """
 
     rule: Rule
@@ -101,6 +103,7 @@ class DomainCounter:
     necessary: bool = True
     source: AffinityTerm | SpreadConstraint | None = None
     late: Collection[int] = ()
+    weights: Mapping[int, int] | None = None
 
 
 class TopologyKeys:

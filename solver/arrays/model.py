@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools, Ints
     from .costs import Costs
+    from .domain_limits import DomainLimit
 
 OUT: Final = -1
 
@@ -86,6 +87,9 @@ class ArrayModel:
         The sets of pods that are placed or evicted together, and the objective.
     is_round : bool
         Whether the nodes and classes are exactly the problem's. A planner's model may add its own.
+    domain_limits, limit_counters
+        The weighted limits across nodes, for the relaxation and for local search. `has_domain_limits` also
+        counts those that are dimensions.
     """
 
     problem: Problem
@@ -103,6 +107,9 @@ class ArrayModel:
     gangs: Gangs
     costs: Costs
     is_round: bool = False
+    domain_limits: Sequence[DomainLimit] = ()
+    limit_counters: Sequence[DomainCounter] = ()
+    has_domain_limits: bool = False
 
     @property
     def n_pod_classes(self) -> int:

@@ -41,7 +41,7 @@ def empty_state(model: ArrayModel, kernel: Kernel) -> SearchArrays:
 
     @collection_paused()
     def build() -> SearchArrays:
-        counters = [*model.counters, *model.gangs.counters]
+        counters = [*model.counters, *model.gangs.counters, *model.limit_counters]
         return build_state(model, Items.of(model), usable_nodes(model), counters, kernel)
 
     # The entry holds the model, so that its id stays unique.

@@ -439,9 +439,9 @@ class _StateBuilder:
         links: list[tuple[int, ...]] = []  # class, counter, and whether it matches, carries and is late
         members = []
         for index, counter in with_checkpoints(enumerate(counters)):
-            matching, carriers = set(counter.matching), set(counter.carriers)
-            members.append(sorted(matching | carriers))
-            links += [(k, index, k in matching, k in carriers, k in counter.late) for k in members[-1]]
+            matching, carriers = counter.weights or dict.fromkeys(counter.matching, 1), set(counter.carriers)
+            members.append(sorted(carriers.union(matching)))
+            links += [(k, index, matching.get(k, 0), k in carriers, k in counter.late) for k in members[-1]]
         table = np.array(links, dtype=np.int64).reshape(-1, 5)
         link_class, link_rows = table[:, 0], table[:, 1:]
         by_counter = lists_of(members)

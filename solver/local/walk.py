@@ -143,7 +143,7 @@ class TierItems:
         parkable_by_class = np.ones(len(model.class_size), dtype=np.bool_)
         for tier in reversed(range(1, len(classes_by_tier))):
             first_tier_by_class[list(classes_by_tier[tier])] = tier
-        for counter in model.counters:
+        for counter in (*model.counters, *model.limit_counters):
             if counter.soft:
                 # A carrier's node can cost, but not its absence, so this does not affect its first tier.
                 classes_by_tier[-1].update(counter.carriers)

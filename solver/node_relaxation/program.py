@@ -137,6 +137,7 @@ def build_program(model: ArrayModel) -> Program:
     row_builder.add_eviction_rows(builder)
     row_builder.add_eviction_unit_rows(builder)
     row_builder.add_quota_rows(builder)
+    row_builder.add_domain_limit_rows(builder)
     row_builder.add_gang_tier_rows(builder)
     row_builder.add_planner_rows(builder)
     topology_rows.add_ceiling_rows(builder)

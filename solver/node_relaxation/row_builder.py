@@ -244,6 +244,15 @@ def add_quota_rows(builder: RowBuilder) -> None:
             builder.terms[cls.index].append((row, key, amount // unit))
 
 
+def add_domain_limit_rows(builder: RowBuilder) -> None:
+    """Add the weighted limits on sets of nodes."""
+    model = builder.model
+    for domain, amounts, free in with_checkpoints(model.domain_limits):
+        classes = np.flatnonzero(amounts).tolist()
+        terms = (([k], amounts.item(k) if k < model.n_pod_classes else -amounts.item(k)) for k in classes)
+        builder.add_rows(free, model.keys.number(domain), *terms)
+
+
 def add_gang_tier_rows(builder: RowBuilder) -> None:
     """For each gang that a tier counts as one, add `placed + needed · absent >= needed`; absent costs 1."""
     for tier, classes, needed in builder.model.costs.gang_tiers:

@@ -49,7 +49,7 @@ def uses_unknown_rule(
     """
     model, program = relaxation.model, relaxation.program
     problem, tier_program = model.problem, TierProgram(program, given)
-    if deadlocked_classes(problem):
+    if deadlocked_classes(problem) or model.has_domain_limits:
         return True
     if dual_bound is None:
         return False

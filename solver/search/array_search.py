@@ -22,6 +22,7 @@ from ...models import tiers
 from ...models.search_methods import LOCAL_SEARCH
 from ..arrays.decoding import assignment_of, decode
 from ..arrays.model import OUT, ArrayModel
+from ..arrays.omitted_rules import place_first, pods_under_omitted_rules
 from ..arrays.restrictions import for_local_search
 from ..arrays.round_model import array_model
 from ..deadline import Deadline, monotonic, uninterrupted
@@ -43,6 +44,7 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools
     from ..local.walk import Solution
     from ..options import SolveOptions
+    from ..ordering.deferring import Attempt
     from ..plans.outcome import Outcome
     from .incumbent import Incumbent
     from .state import SearchState
@@ -334,11 +336,25 @@ class ArraySearch:
         longer = min(2 * self._decoding_interval, _MAX_DECODING_INTERVAL)
         self._decoding_interval = longer if is_valid else _DECODING_INTERVAL
         if not is_valid:
-            self._pin({move.pod for move in attempt.rejected})
+            self._pin({move.pod for move in attempt.rejected} | self._pack_around_omitted_rules(attempt))
         elif local.pinned[: local.model.n_pod_classes].any():  # the filters place the pinned pods that fit
             allocations = new_allocations(state.problem.state, attempt.end)
             state.offer(*apply_and_fill(state.problem, attempt.moves, allocations, deadline=self._end))
         self._decoded_at = monotonic()
+
+    def _pack_around_omitted_rules(self, attempt: Attempt) -> set[int]:
+        """Offer a plan in which the filters place the pods under such rules; return those pods."""
+        state, local = self._state, self.local
+        assert local is not None
+        if state.deadline.expired or not (pods := pods_under_omitted_rules(local.model, attempt)):
+            return set()
+        draft = place_first(local.model, attempt, pods, state.deadline)
+        self._pin(pods, draft)
+        deadline = min(Deadline.after(2 * state.sweep_seconds), state.deadline)
+        local.construct(assignment_of(local.model, draft), deadline)
+        if local.best is not None:
+            state.offer_attempt(decode(local.model, local.best.assignment, local.pinned, draft), self._end)
+        return pods
 
     def _follow_incumbent(self) -> None:
         """Give local search a plan that another method has found."""
@@ -359,9 +375,9 @@ class ArraySearch:
         elif not has_own_lead:
             local.load(assignment_of(local.model, best), Deadline.after(0))  # without improving it
 
-    def _pin(self, rejected: set[int]) -> None:
+    def _pin(self, rejected: set[int], draft: Outcome | None = None) -> None:
         """Pin the classes of some pods, their gangs and their nodes' victims; restart from the plan."""
-        local, best = self.local, self._state.incumbent.best
+        local, best = self.local, draft or self._state.incumbent.best
         assert local is not None
         model, plan = local.model, assignment_of(local.model, best)
         pinned = local.pinned.copy()

@@ -124,7 +124,8 @@ class Incumbent:
         """
         if source in self.withdrawn:
             return
-        if source in (*Source.CP_SAT.family, Source.FEASIBLE_NODES):  # these include the user's encoders
+        # These include the user's encoders.
+        if source in (*Source.CP_SAT.family, *Source.NODE_RELAXATION.family, Source.FEASIBLE_NODES):
             error = blamed(BoundContradiction(reason))
             if not isinstance(error, BoundContradiction):
                 raise error

@@ -17,7 +17,6 @@ from support.runners.search_params import only_methods, set_search_parameters
 
 import kubestow as ks
 from kubestow.solver.api import solve, solve_greedy
-from kubestow.solver.arrays.card_packing import pack
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod
 
@@ -38,12 +37,8 @@ def test_a_running_pod_reduces_the_free_capacity_of_its_card_only():
     snapshot = round_of(
         gpu_node("a", "1000", "1000"), running_share("old", "a", "g1", "300"), pod_with_share("new", "600")
     )
-    shares = model_of(snapshot).shares
-    assert (shares.free.tolist(), shares.amount_per_card.tolist(), shares.n_cards.tolist()) == (
-        [[1000, 700]],
-        [600],
-        [1],
-    )
+    devices = model_of(snapshot).devices
+    assert (devices.free.tolist(), devices.layouts[0].use.tolist()) == ([[1000, 700]], [[600, 0], [0, 600]])
 
 
 def test_a_share_is_not_split_over_two_devices():
@@ -121,9 +116,9 @@ def test_bound_lets_a_request_repeat_a_card_only_if_the_release_does(version, bo
     assert placements(snapshot)[0][1] == bound
 
 
-def test_packing_backtracks_if_best_fit_fails():
-    assert pack([10, 10], [(size, 1) for size in (5, 4, 3, 3, 3, 2)]) == [1, 2, 1, 2, 2, 1]
-    assert pack([10, 10], [(6, 2), (5, 1)]) is None
+def test_shares_are_packed_although_best_fit_fails():
+    pods = (pod_with_share(f"p{k}", f"{size}00", cpu="100m") for k, size in enumerate((5, 4, 3, 3, 3, 2)))
+    assert placements(round_of(gpu_node("x", "1000", "1000"), *pods)) == [(6, 6)]
 
 
 def test_different_pods_with_one_claim_are_placed_on_one_node():
