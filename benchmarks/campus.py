@@ -1,5 +1,6 @@
-"""Rounds with topology spread, minDomains, rack gangs, shared GPUs and guarded PDBs at once."""
+"""Rounds with all five constraints at once, and with drivers' devices."""
 
+from functools import partial
 from typing import Any
 
 import kubestow as ks
@@ -9,6 +10,8 @@ from kubestow.models.tiers import kind_of, level_tier
 from kubestow.planners.first_attempt import after_first_attempt
 
 from .gate.campus import campus_cluster
+from .gate.drivers import driver_cluster
+from .gate.inference.cluster import inference_cluster
 from .registry import BenchSpec, Column, register
 from .rights import placed_by_priority
 
@@ -17,8 +20,10 @@ def _total(plan: Plan, kind: str) -> int:
     return sum(tier.value for tier in plan.tiers if kind_of(tier.name) == kind)
 
 
-def measure(nodes: int, seconds: float) -> dict[str, Any]:
-    cluster = after_first_attempt(snapshot_of(campus_cluster(1, n_nodes=nodes)))
+def measure(nodes: int, seconds: float, shape: str = "campus") -> dict[str, Any]:
+    generators = {"campus": campus_cluster, "inference": inference_cluster}
+    generate = generators.get(shape) or partial(driver_cluster, shape=shape)
+    cluster = after_first_attempt(snapshot_of(generate(1, n_nodes=nodes)))
     comparison = ks.compare(cluster, time_limit=seconds).comparison
     greedy, optimal = comparison.greedy, comparison.optimal
     pending = sum(not pod.spec.node_name for pod in cluster.pods)
@@ -56,5 +61,32 @@ CAMPUS = register(
             Column("pod gap", "{gap:.1%}"),
             Column("MiB", "{peak_mb:.0f}"),
         ),
+    )
+)
+
+DRIVERS = register(
+    BenchSpec(
+        name="drivers",
+        title="Devices as drivers publish them",
+        description=(
+            "The same on generated nodes with 8 GPUs: with MIG partitions, with NICs under one PCIe root, "
+            "shared by memory and cores,\nor mixed. `inference` has all five constraints on its GPU nodes, "
+            "in unequal zones. The optimum evicts pods to free their devices,\n"
+            "[which kube-scheduler does not](model.md#rights)."
+        ),
+        cases=tuple(
+            {"shape": shape, "nodes": nodes, "seconds": 60.0}
+            for shape, sizes in {
+                "mig": [200],
+                "nic": [200],
+                "two-capacities": [200],
+                "mixed": [1000],
+                "inference": [100, 1000],
+            }.items()
+            for nodes in sizes
+        ),
+        quick_cases=({"shape": "nic", "nodes": 2, "seconds": 0.3},),
+        measure=measure,
+        columns=(Column("shape", "{shape}"), *CAMPUS.columns),
     )
 )

@@ -8,7 +8,9 @@ from typing import Any, Final, Literal
 
 from .blind import blind_cluster
 from .campus import campus_cluster
+from .drivers import driver_cluster
 from .fragmented import fragmented_cluster
+from .inference.cluster import inference_cluster
 
 SEEDS: Final = (1, 2, 3)
 """Each seed applies to both the generator and the search. The quick subset uses the first."""
@@ -93,6 +95,9 @@ ROUNDS: Final = (
     GateRound("blind-large", partial(blind_cluster, n_nodes=1000), 20),
     GateRound("campus", partial(campus_cluster, n_nodes=100), 10, quick=True),
     GateRound("campus-large", partial(campus_cluster, n_nodes=1000), 20),
+    GateRound("drivers", partial(driver_cluster, n_nodes=64, shape="mixed"), quick=True),
+    GateRound("drivers-large", partial(driver_cluster, n_nodes=200, shape="mixed"), 10),
+    GateRound("inference", partial(inference_cluster, n_nodes=100), 10, quick=True),
     GateRound("many-workloads", "planted nodes=100 pods_per_node=13 apps=100", quick=True),
     GateRound("many-requests", "planted nodes=50 pods_per_node=20 apps=700 requests=distinct", 10),
     GateRound(
