@@ -133,8 +133,8 @@ def _of_devices(problem: Problem) -> Iterator[DomainLimit]:
         for node, kind in sorted(device_set):
             nodes_of[kind].append(node)
         component = np.arange(problem.cluster.n_nodes)
-        for nodes in with_checkpoints(dict.fromkeys(map(tuple, nodes_of.values()))):
-            component[np.isin(component, component[list(nodes)])] = component[nodes[0]]
+        for linked in with_checkpoints(dict.fromkeys(map(tuple, nodes_of.values()))):
+            component[np.isin(component, component[list(linked)])] = component[linked[0]]
         domain = np.unique(component, return_inverse=True)[1]
         free, amounts = [0] * (domain.max() + 1), Counter(demand)
         for kind, nodes in nodes_of.items():

@@ -229,7 +229,8 @@ class _StateBuilder:
         np.add.at(meter_capacity, nodes, release * model.class_size[first_victim:, None])
         padding = (0, 0), (0, int(not model.demand.shape[1]))  # the kernel needs a resource
         demand = np.hstack((np.pad(model.demand, padding), np.pad(release, ((first_victim, 0), (0, 0)))))
-        return demand, np.ascontiguousarray(np.hstack((np.pad(model.capacity, padding), meter_capacity)))
+        capacity = np.hstack((np.pad(model.capacity, padding), meter_capacity))
+        return np.asarray(demand, dtype=float), np.ascontiguousarray(capacity, dtype=float)
 
     def _sorted_by_demand(self, resource_demand: FloatMatrix) -> dict[str, Any]:
         """Return the tables with which the search finds pods that are slightly smaller than a given one.

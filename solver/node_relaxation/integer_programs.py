@@ -120,7 +120,7 @@ class IntegerPrograms:
     @cached_property
     def _pools(self) -> list[_Pool]:
         bins, has_gangs = self._program.bins, self._gang_domain >= 0
-        has_cards = bins.card_capacity.any(axis=1)
+        has_cards = np.asarray(bins.card_capacity.any(axis=1))
         masks = {
             mask.tobytes(): mask for mask in (has_cards, ~has_cards & ~has_gangs, has_cards | ~has_gangs)
         }

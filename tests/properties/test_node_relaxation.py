@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from support.applicable import require, retry_until_applicable
 from support.builders.core import cluster, node, pod
+from support.generators.device_layouts import tiny_layouts
 from support.generators.families import TINY
 from support.oracle import exhaustive
 from support.runners.kernels import ensure_compiled, model_of
@@ -43,7 +44,7 @@ def crowded_spread(seed):
     return cluster(*nodes, *running, pending.times(random.randint(6, 12)))
 
 
-ROUNDS = [*TINY, crowded_spread]
+ROUNDS = [*TINY, crowded_spread, tiny_layouts]
 
 
 def admissible_costs(model):
