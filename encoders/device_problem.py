@@ -368,7 +368,9 @@ class DeviceProblem:
                 kind_key = (
                     device.content,
                     taints,
-                    device.counters,
+                    (device.slice.scope, device.demand.packed, device.demand.guards)
+                    if device.demand.amounts
+                    else (),
                     device.needs_disabled_gate,
                     holder,
                     seen_from,

@@ -366,8 +366,11 @@ class RoundRun:
         baseline = {} if self.baseline.is_running else self._greedy().outcome.placed
         # A caller that optimises only the leading tiers does not care which nodes the pods get.
         seconds = 0.0 if result.interrupted or options.tiers is not None else self._time.preference_seconds
+        deadline = self._time.end_of_polishing(result.valuation)
+        if deadline.remaining < self._estimates.decoding_seconds:  # moved pods must pass the filters again
+            seconds = 0.0
         try:
-            with self._time.end_of_polishing(result.valuation).enforced():
+            with deadline.enforced():
                 edited, interrupted = run_to_the_end(
                     lambda: polished(self._cluster, result, baseline, options, seconds)
                 )

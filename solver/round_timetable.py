@@ -163,7 +163,7 @@ class RoundEstimates:
         self.last_output_seconds: float | None = None  # measured, once a plan has been built and replayed
         self._searches_at_once = False
         self._n_evictions = 0  # in the best plan so far
-        self._decoding_seconds = 0.0
+        self.decoding_seconds = 0.0
         self._end_of_greedy = timetable.start  # the latest estimate
 
     def end_preparation(self, *, searches_at_once: bool) -> None:
@@ -185,7 +185,7 @@ class RoundEstimates:
         self, audit_seconds: float, value: ObjectiveVector | None, decoding_seconds: float
     ) -> Deadline:
         """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
-        self._decoding_seconds = decoding_seconds
+        self.decoding_seconds = decoding_seconds
         if value is not None:
             self._n_evictions = sum(tier.value for tier in value.tiers if kind_of(tier.name) == "evicted")
         end = self._time.end_of_search(audit_seconds, value)
@@ -211,7 +211,7 @@ class RoundEstimates:
         share = n_entries / max(len(self._cluster.pods), 1)
         seconds = max(
             predictions.OUTPUT_BY_CLASSES.seconds(self.preparing_seconds, share),
-            predictions.OUTPUT_BY_DECODING.seconds(self._decoding_seconds),
+            predictions.OUTPUT_BY_DECODING.seconds(self.decoding_seconds),
         )
         return predictions.OUTPUT_OF_BOTH_PLANS.seconds(seconds) if self._needs_greedy_plan else seconds
 

@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
-from ...framework.state.moves import Bind, Leave
+from ...framework.state.moves import Bind, Leave, Mark
 from ...solver.plans.device_allocations import read_allocations
 from ...solver.plans.outcome import Outcome
 
@@ -76,4 +76,7 @@ class Preemptions:
             and key not in victims
             and cluster.pods[pods[key]].initial_node < 0
         ]
-        return Outcome.without_roles([*leaves, *bindings], read_allocations(cluster, self.allocations))
+        marks = [Mark(each.pod) for each in leaves if not cluster.pods[each.pod].terminating]
+        return Outcome.without_roles(
+            [*marks, *leaves, *bindings], read_allocations(cluster, self.allocations)
+        )

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -17,6 +17,7 @@ from ...encoders.linear_rules import custom_rows, plain_rows
 from ...models.checkpoints import with_checkpoints
 from .capacities import device_demands, releasing_victim
 from .counters import DomainCounter, Rule
+from .model import DomainLimit
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -33,14 +34,6 @@ _MAX_ENTRIES: Final = 5_000_000
 # Local search counts in 32 bits.
 _MAX_TOTAL: Final = 2**31
 _ANY: Final = -1
-
-
-class DomainLimit(NamedTuple):
-    """In each domain, `Σ amount · placed - Σ amount · evicted <= free`."""
-
-    domain: Ints  # by node; -1 for none
-    amounts: Ints  # by class of the array model
-    free: list[int]  # by domain
 
 
 def with_domain_limits(model: ArrayModel) -> ArrayModel:

@@ -30,7 +30,6 @@ if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ...framework.definitions.arrays import Bools, Ints
     from .costs import Costs
-    from .domain_limits import DomainLimit
 
 OUT: Final = -1
 
@@ -40,6 +39,14 @@ class Assignment(NamedTuple):
 
     nodes: Ints
     cards: Ints
+
+
+class DomainLimit(NamedTuple):
+    """In each domain, `Σ amount · placed - Σ amount · evicted <= free`."""
+
+    domain: Ints  # by node; -1 for none
+    amounts: Ints  # by class of the array model
+    free: list[int]  # by domain
 
 
 class MaskTable:

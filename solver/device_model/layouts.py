@@ -13,6 +13,7 @@ import re
 from collections import Counter
 from dataclasses import dataclass, field
 from fractions import Fraction
+from functools import cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.dra.capacity import capacities
@@ -23,10 +24,11 @@ from ...models.checkpoints import checkpoint, with_checkpoints
 from .parts import selector_key
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 
     from ...encoders.device_problem import DeviceProblem
     from ...framework.dra.claims import Alternative
+    from ...framework.dra.counters import CounterLayout, CounterScope
     from ...framework.dra.devices import Device
     from .parts import Part
 
@@ -255,11 +257,17 @@ def find_layouts(problem: DeviceProblem, parts: Sequence[Part]) -> tuple[list[La
     layouts: list[Layout] = []
     numbers: dict[Hashable, int] = {}
     by_view: dict[int, int] = {}
+    counters: dict[Hashable, int] = {}
+
+    @cache
+    def counters_number(own: CounterLayout) -> int:
+        return counters.setdefault((tuple(own.values), tuple(own.demands)), len(counters))
+
     layout_of = []
     for node in with_checkpoints(range(problem.cluster.n_nodes)):
         if (view := id(problem.index.inventory.view(node))) not in by_view:
-            traits, counter_values = _traits(problem, node, selectors, attributes)
-            by_view[view] = numbers.setdefault((traits, counter_values), len(layouts))
+            traits = _traits(problem, node, selectors, attributes, counters_number)
+            by_view[view] = numbers.setdefault(traits, len(layouts))
             if by_view[view] == len(layouts):
                 layouts.append(Layout(problem, node, traits, parts))
         layout_of.append(by_view[view])
@@ -267,16 +275,20 @@ def find_layouts(problem: DeviceProblem, parts: Sequence[Part]) -> tuple[list[La
 
 
 def _traits(
-    problem: DeviceProblem, node: int, selectors: Sequence[Alternative], attributes: Sequence[str]
-) -> tuple[tuple[Hashable, ...], Hashable]:
-    """Return everything that `Layout` reads of each device of a node, and the values of its counters."""
+    problem: DeviceProblem,
+    node: int,
+    selectors: Sequence[Alternative],
+    attributes: Sequence[str],
+    counters_number: Callable[[CounterLayout], int],
+) -> tuple[Hashable, ...]:
+    """Return everything that `Layout` reads of each device of a node."""
     matches: dict[int, int] = {}  # by device: its selectors, as bits
     for bit, alternative in enumerate(selectors):
         for device in problem.matching(alternative, node):
             if not device.taints or tolerated(device.taints, alternative.tolerations):
                 matches[device.number] = matches.get(device.number, 0) | 1 << bit
     values: dict[Hashable, int] = {}
-    counters: dict[int, int] = {}
+    scopes: dict[CounterScope, int] = {}
     is_multi_node: dict[int, bool] = {}  # by the id of a mask, which the devices of a slice share
     traits: list[Hashable] = []
     for device in node_devices(problem, node):
@@ -288,7 +300,13 @@ def _traits(
             for name in attributes
             for value in sorted(elements(device.attributes.get(name)), key=str)
         ]
-        own_counters = [(counters.setdefault(number, len(counters)), a) for number, a in device.counters]
+        counters, scope = None, device.slice.scope
+        if device.demand.amounts:
+            counters = (
+                scopes.setdefault(scope, len(scopes)),
+                counters_number(scope.layout),
+                device.demand.packed,
+            )
         flags = device.shared, device.needs_disabled_gate, is_multi_node[mask]
-        traits.append((matches.get(device.number), device.capacity_class, flags, *own_values, *own_counters))
-    return tuple(traits), tuple(problem.index.inventory.counters.values[number] for number in counters)
+        traits.append((matches.get(device.number), device.capacity_class, flags, counters, *own_values))
+    return tuple(traits)

@@ -233,6 +233,13 @@ class Walk:
 
     def construct(self, hint: Assignment, deadline: Deadline) -> Solution | None:
         """Build a solution tier by tier, following a hint as far as it is valid."""
+        s = self.state
+        if len(s.options) and np.array_equal(hint.nodes, s.initial_node):
+            # A pod on a parked victim's device keeps it out however empty the node is, so free ones go first.
+            self._assign(hint)
+            for tier, items in enumerate(self._items.affecting_tier[1:], start=1):
+                self._fill(tier, items, deadline)
+            hint = self._solution().assignment
         self._clear(hint, 0)
         return self._rebuild(0, hint, deadline)
 

@@ -31,6 +31,7 @@ SHARED_MODULES = {
     "family",
     "label_groups",
     "linear",
+    "linear_rules",
     "mobility",
     "node_limits",
     "problem",
@@ -42,6 +43,7 @@ SHARED_MODULES = {
 }
 
 ALLOWED_IMPORTS = {
+    ("solver.arrays.domain_limits", "encoders.volume_restrictions"): "reads its plain rows",
     ("encoders.build", "encoders.devices.build"): "classifies devices and claims before pod classes",
     ("planners.disruption.rebalance.skew_repair", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.capacity.consolidate.state", "encoders.moves"): "tells pending pods from replacements",

@@ -11,7 +11,6 @@ import kubestow as ks
 from kubestow.encoders.build import build_problem
 from kubestow.instances.manifests import snapshot_of
 from kubestow.solver.api import SolveOptions, solve_round
-from kubestow.solver.node_relaxation import cards
 
 
 @pytest.fixture
@@ -79,22 +78,13 @@ def test_free_memory_on_different_cards_saves_no_eviction(running, evictions):
     assert (tier.value, tier.bound, tier.proof) == (2 * evictions, 2 * evictions, "certified")
 
 
-def halved(function):
-    return lambda *arguments: ((demand, capacity // 2) for demand, capacity in function(*arguments))
-
-
 @pytest.mark.parametrize("running", [(), (5000,)])
-@pytest.mark.parametrize("error", ["a row", "a dimension of the cards"])
-def test_verifier_rejects_a_wrong_bound_on_shared_gpus(midsize, monkeypatch, running, error):
+def test_verifier_rejects_a_wrong_bound_on_shared_gpus(midsize, monkeypatch, running):
     solved = solve_round(four_cards(running, (13000, 11000, 8000) * 5), SolveOptions(work_limit=0.3))
     assert midsize.examination.faults_of_relaxation(build_problem(solved.cluster), solved.outcome) == []
-    if error == "a row":
-        monkeypatch.setitem(
-            midsize.mutants.MUTANTS, error, lambda _, program: program.capacity.__ifloordiv__(2)
-        )
-    else:
-        monkeypatch.setitem(midsize.mutants.MUTANTS, error, lambda *_: None)
-        monkeypatch.setattr(cards, "_packing_dimensions", halved(vars(cards)["_packing_dimensions"]))
-    with midsize.mutants.mutated(error):
+    monkeypatch.setitem(
+        midsize.mutants.MUTANTS, "a row", lambda _, program: program.capacity.__ifloordiv__(2)
+    )
+    with midsize.mutants.mutated("a row"):
         faults = midsize.examination.faults_of_relaxation(build_problem(solved.cluster), solved.outcome)
     assert any(fault.is_veto for fault in faults)

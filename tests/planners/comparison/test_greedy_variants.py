@@ -83,9 +83,9 @@ def test_work_limit_ends_the_runs_repeatably():
 def test_plan_is_no_worse_than_a_run_even_if_the_search_finds_nothing(n, n_placed_at_start, monkeypatch):
     starts = []
 
-    def idle_search(cluster, start, options, *_, **__):
-        starts.append(len(start.placed))
-        return result_without_search(cluster, start, options.prefer)
+    def idle_search(cluster, first, options, *_, **__):
+        starts.append(len(first.placed))
+        return result_without_search(cluster, first, options.prefer)
 
     monkeypatch.setattr(search, "search_round", idle_search)
     assert len(compare(fragmented(n)).optimal.placed()) == 3 * n
