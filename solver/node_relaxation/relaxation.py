@@ -18,7 +18,7 @@ Three numbers, all in units of the tier's cost, steer the work:
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -152,6 +152,16 @@ class NodeRelaxation:
     def best_dual_bound(self, given: Sequence[int]) -> DualBound | None:
         """Return a tier's best dual bound."""
         return max(self._dual_bounds.get(len(given), ()), key=lambda each: each.value(given), default=None)
+
+    def holds_without_cards(self, given: Sequence[int], dual_bound: DualBound, deadline: Deadline) -> bool:
+        """Whether a pattern form's dual values give its bound even if pricing only adds up the cards."""
+        bins, nothing = self.program.bins, np.zeros((0, 2), dtype=np.int64)
+        program = replace(self.program, bins=bins._replace(request_of=np.zeros_like(bins.request_of)))
+        master = PatternMaster(program, given, self._kernel, self._seed, (nothing, nothing[:, 0]))
+        master.solve_restricted(1)
+        master.prices[: len(dual_bound.prices)] = dual_bound.prices
+        weaker = master.price(_QUICK_EFFORT, deadline)
+        return weaker is not None and weaker.bound(given) >= dual_bound.bound(given)
 
     def iteration_seconds(self, given: Sequence[int]) -> float:
         """Return the time of a tier's latest iteration, or before its first, that of any linear form."""

@@ -12,6 +12,7 @@ import numpy as np
 
 from ...encoders.inter_pod_affinity import deadlocked_classes
 from ...framework.certificates.dimensions import Dimension
+from ..deadline import NEVER, Deadline
 from ..kernel.search_state import NO_PRIORITY, NONE
 from ..node_relaxation.tier_program import TierProgram
 
@@ -41,7 +42,11 @@ def assuming_classes(verifier: NodeVerifier, model: ArrayModel) -> NodeVerifier:
 
 
 def uses_unknown_rule(
-    verifier: NodeVerifier, relaxation: NodeRelaxation, given: Sequence[int], dual_bound: DualBound | None
+    verifier: NodeVerifier,
+    relaxation: NodeRelaxation,
+    given: Sequence[int],
+    dual_bound: DualBound | None,
+    deadline: Deadline = NEVER,
 ) -> bool:
     """Whether a bound may rest on a rule that the verifier lacks, or states in a weaker form.
 
@@ -57,7 +62,9 @@ def uses_unknown_rule(
     carriers = (problem.classes[program.classes[j][0]] for j in np.flatnonzero(program.supporter != NONE))
     lacks_bundle = not all(bundled.issuperset(cls.pods) for cls in carriers)
     return dual_bound.from_patterns and (
-        lacks_bundle or not _has_plain_cards(model) or _needs_preemptor_rule(tier_program, dual_bound)
+        lacks_bundle
+        or _needs_preemptor_rule(tier_program, dual_bound)
+        or not (_has_plain_cards(model) or relaxation.holds_without_cards(given, dual_bound, deadline))
     )
 
 

@@ -112,7 +112,9 @@ class Prover:
 
         def is_rejected() -> bool:
             """Verify again, without rounding, and granting the limits that the relaxation started from."""
-            if relaxation is None or uses_unknown_rule(self._verifier, relaxation, given, dual_bound):
+            if relaxation is None or uses_unknown_rule(
+                self._verifier, relaxation, given, dual_bound, deadline
+            ):
                 return False
             verifier = assuming_classes(self._verifier, relaxation.model)
             try:
