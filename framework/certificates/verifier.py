@@ -23,6 +23,7 @@ from ...models.certificate import NODE_RELAXATION, NODES_WITH_QUOTAS
 from ...models.checkpoints import checkpoint
 from ...models.memory import collection_paused
 from ..planning.measures.weights import weights_of
+from ..rules.eviction_units import eviction_units
 from ..rules.groups import groups
 from .affinity import affinities_of, bundled_affinities
 from .ceilings import ceilings_of
@@ -183,8 +184,10 @@ class NodeVerifier:
         model = self.model
         # Such a tier gains 1 for each gang that starts, instead of an amount for each pod.
         is_number_of_gangs = any(gang.tier == tier for gang in weights_of(model.cluster).gangs)
-        if tier not in model.gains or is_number_of_gangs:
+        if is_number_of_gangs:
             return 1
+        if tier not in model.gains:
+            return self._eviction_step(tier)
         gain_by_class = model.gains[tier]
         gang_gains, gang_classes = [], set()
         for group in groups(model.cluster):
@@ -195,6 +198,17 @@ class NodeVerifier:
                 gang_classes.update(class_of_each_member)
         pod_gains = [gain for cls, gain in gain_by_class.items() if cls not in gang_classes]
         return math.gcd(*pod_gains, *gang_gains) or 1
+
+    def _eviction_step(self, tier: str) -> int:
+        """Return a divisor of a tier's number of victims, which exceeds 1 only if they leave in groups."""
+        victims: set[int] = set()
+        for ways, pods in self.model.evictions.items():
+            if all(tier in way for way in ways):
+                victims.update(pods)
+            elif any(tier in way for way in ways):
+                return 1
+        units = [victims.intersection(unit.evicted_together) for unit in eviction_units(self.model.cluster)]
+        return 1 if victims.difference(*units) else math.gcd(*map(len, units)) or 1
 
 
 def _as_integers(multipliers: Mapping[str, str]) -> tuple[int, dict[str, int]]:

@@ -14,7 +14,6 @@ import pytest
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.errors import BoundContradiction
 
 ROUNDS = json.loads(lzma.decompress((Path(__file__).parents[1] / "data/kueue-rounds.json.xz").read_bytes()))
 CONDITIONS = {
@@ -35,9 +34,6 @@ def slow_unless_conditional(names):
     cases = []
     for name in names:
         marks = [] if name in CONDITIONS else [pytest.mark.slow]
-        if name in ("random-preempt-083", "random-preempt-086", "random-preempt-113"):
-            reason = "the verifier does not round a bound on victims up to whole gangs"
-            marks.append(pytest.mark.xfail(raises=BoundContradiction, reason=reason, strict=False))
         cases.append(pytest.param(name, marks=marks))
     return cases
 
