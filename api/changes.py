@@ -17,6 +17,7 @@ from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
 from ..models.memory import collection_paused
+from ..models.other_systems import baseline_notes
 from ..models.results.rebalance import GOALS
 from ..solver.failures import collecting_errors
 from ..solver.timetable import Timetable
@@ -24,7 +25,6 @@ from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Cluster, Instance, cluster_from, planner_cluster
 from .notes import (
-    baseline_notes,
     conditions_for_answer,
     conditions_for_moves,
     conditions_for_new_nodes,

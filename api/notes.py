@@ -26,7 +26,6 @@ from ..models.lifecycle.daemon_doubts import daemons_with_claims, namespaces_ove
 from ..models.lifecycle.daemons import belongs_to_node, is_daemon
 from ..models.lifecycle.owners import is_active, owner_key
 from ..models.lifecycle.rollouts import ROLLOUT_GATE, needs_rollout_gate
-from ..models.other_systems import deciding_systems
 from ..models.plan import Plan, Step
 from ..models.plan_model import DocumentModel, PlanModel, VerdictCondition, versioned
 from ..models.results.execution import Execution
@@ -83,13 +82,6 @@ def dict_with_notes(
         "extensions": list(map(str, ACTIVE)),
     }
     return versioned(document) | {name: part for name, part in parts.items() if part}
-
-
-def baseline_notes(snapshot: Snapshot) -> list[str]:
-    """Return a note if another system, for which greedy only stands in, decides on a pending pod."""
-    systems = " or ".join(deciding_systems(snapshot))
-    remedy = "score its own result with compare --placements LATER_DUMP"
-    return [f"greedy is kube-scheduler's algorithm, not {systems}; {remedy}"] if systems else []
 
 
 def conditions_on(

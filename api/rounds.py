@@ -22,6 +22,7 @@ from ..models.errors import KubestowError
 from ..models.eviction_limits import PodSelector
 from ..models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ..models.moves import MoveOptions
+from ..models.other_systems import baseline_notes
 from ..models.plan_model import VerdictCondition
 from ..planners.causes.evidence import contradictions, observations, scheduler_faults
 from ..planners.causes.root_cause import root_cause
@@ -40,7 +41,7 @@ from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
 from .checks import with_defaults_and_priority
 from .clusters import Cluster, Instance, cluster_from, planner_cluster, release, weighted
-from .notes import baseline_notes, conditions_on, dict_with_notes, with_notes_and_conditions
+from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import observer, progress_arguments
 from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded, made_from
 from .search import Search, search_options, with_search_keywords

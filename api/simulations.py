@@ -20,6 +20,7 @@ from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE, attributed
 from ..models.inputs.scenario import SECOND, Put, Scenario
 from ..models.kubernetes.features import FeatureGates
+from ..models.other_systems import baseline_notes
 from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import versioned
 from ..models.progress import ProgressListener, ignore_progress
@@ -35,7 +36,7 @@ from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_string
 from .clusters import disabled_plugin_notes, release, with_release
-from .notes import baseline_notes, dict_with_notes, merged_conditions
+from .notes import dict_with_notes, merged_conditions
 from .results import Simulated
 
 if TYPE_CHECKING:

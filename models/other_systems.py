@@ -27,6 +27,13 @@ def deciding_systems(snapshot: Snapshot) -> tuple[str, ...]:
     return tuple(sorted({jobs[key].system for key in pending if key in jobs}))
 
 
+def baseline_notes(snapshot: Snapshot) -> list[str]:
+    """Return a note if another system, for which greedy only stands in, decides on a pending pod."""
+    systems = " or ".join(deciding_systems(snapshot))
+    remedy = "score its own result with compare --placements LATER_DUMP"
+    return [f"greedy is kube-scheduler's algorithm, not {systems}; {remedy}"] if systems else []
+
+
 class SkippedNodes:
     """Finds the pods that kube-scheduler's filters allow on a node which their own system never uses."""
 

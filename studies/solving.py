@@ -14,6 +14,7 @@ from ..instances.profiles import with_profiles
 from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
+from ..models.other_systems import baseline_notes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
 from ..planners.comparison.rollouts import with_rollouts
@@ -146,6 +147,7 @@ def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_
             solved = solve_round(snapshot, options, waited=load_seconds, known=known)
         plan = with_extra_rights(solved)
     notes = [UNCHECKED_ROUND] if has_unchecked_proof(plan) else []
+    notes += baseline_notes(snapshot) if run.scheduler == "greedy" else []
     notes += [_EXTRA_RIGHTS] if plan.extra_rights else []
     pods = [pod for pod in snapshot.pods if not pod.is_terminal]
     fields: dict[str, Any] = run_fields(run, digest) | {
@@ -172,6 +174,7 @@ def _simulate(run: Run, origin: ScenarioOrigin, snapshot: Snapshot, digest: str)
     scheduler = _scheduler(run, run.external) if run.external else run.scheduler
     summary, seconds = simulate_with(scenario, scheduler, _options(run))
     conditions = scenario_conditions(scenario)
+    notes = baseline_notes(snapshot) if run.scheduler == "greedy" else []
     fields: dict[str, Any] = run_fields(run, digest) | {
         "kube_version": snapshot.kube_version.value,
         "nodes": len(snapshot.nodes),
@@ -180,7 +183,7 @@ def _simulate(run: Run, origin: ScenarioOrigin, snapshot: Snapshot, digest: str)
         "status": SIMULATED,
         "admissible": True,
         "conditions": "\n".join(item.cause for item in conditions) or None,
-        "notes": "\n".join((*scenario.notes, *run_notes(summary))) or None,
+        "notes": "\n".join((*scenario.notes, *notes, *run_notes(summary))) or None,
         "seconds": round(seconds, 3),
     }
     rows = tuple(

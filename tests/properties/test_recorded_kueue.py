@@ -126,3 +126,9 @@ def test_explain_gives_kueues_reason(name, job, text):
 def test_comparison_says_that_greedy_is_not_kueue():
     first_screen = str(ks.compare(cluster_of("small-pods-share-a-node"), work_limit=5)).partition("\n\n")[0]
     assert "Greedy is not Kueue" in first_screen
+
+
+def test_study_says_that_greedy_is_not_kueue():
+    studied = ks.Study(["queued-jobs"], work_limit=0.1).run()
+    for notes in (studied.notes, studied.statistics.notes):
+        assert sum("not Kueue" in note for note in notes) == 1
