@@ -25,6 +25,7 @@ from ..models.output_file import OutputFile, output_file
 from ..models.plan_model import versioned
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.results.study import GIVEN
+from ..models.schedulers import BUILT_IN_SCHEDULERS
 from ..models.snapshot import Snapshot
 from ..planners.comparison.scenarios import Decide, scenario_conditions, simulation_of
 from ..reports.files.document import as_json
@@ -70,8 +71,9 @@ def simulate(
     scenario : str, Path or Scenario
         A file or the name of a bundled scenario, loaded with `kube_version` and `feature_gates`.
     scheduler : str, callable, sequence or mapping
-        `greedy`, `optimal`, `both`, or a function as in `Study`, which plans a round after each change
-        and is named `given`. Several may be listed, or mapped from their names.
+        `greedy`, `optimal`, `both`, `fifo`, `shortest-first`, `easy-backfill`, or a function as in `Study`,
+        which plans a round after each change and is named `given`.
+        Several may be listed, or mapped from their names.
     live : bool
         Replace the scenario's cluster and start time with those of kubectl's current cluster.
     context, kubeconfig : str
@@ -207,9 +209,11 @@ def _schedulers(scheduler: object) -> dict[str, str | Decide]:
 
             each = import_function(each.removeprefix("python:"), ".")
         if not callable(each):
-            if each not in ("greedy", "optimal", "both"):
-                choices = "greedy, optimal, both, a function or python:MODULE:FUNCTION"
+            if each not in (*BUILT_IN_SCHEDULERS, "both"):
+                choices = f"{', '.join(BUILT_IN_SCHEDULERS)}, both, a function or python:MODULE:FUNCTION"
                 raise KubestowError(f"scheduler: must be one of {choices}, not {each!r}")
+            if callable(schedulers.get(each)):
+                raise KubestowError(f"scheduler: two are named {each!r}; pass a mapping with distinct names")
             schedulers |= {key: key for key in (("greedy", "optimal") if each == "both" else (each,))}
         elif not isinstance(name, str) or name in (*schedulers, "greedy", "optimal"):
             raise KubestowError(f"scheduler: cannot be named {name!r}; pass a mapping with distinct names")

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import click
 
+from ..models.schedulers import BUILT_IN_SCHEDULERS
 from .help import Command
 from .inputs import (
     detected_version_option,
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 
     from ..models.kubernetes.kube_version import KubeVersion
 
-_BUILT_IN: Final = ("greedy", "optimal", "both")
+_BUILT_IN: Final = (*BUILT_IN_SCHEDULERS, "both")
 
 
 def complete_scenario(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
@@ -36,6 +37,19 @@ def complete_scenario(ctx: click.Context, param: click.Parameter, incomplete: st
     from ..instances import scenarios
 
     return names_or_files(scenarios.NAMES, incomplete)
+
+
+def _schedulers(values: tuple[str, ...]) -> list[str] | dict[str, str]:
+    """Return the schedulers to run. A user's only function is `given`, and several keep their references."""
+    names = list(dict.fromkeys(name.strip() for value in values for name in value.split(",")))
+    own = [name for name in names if name not in _BUILT_IN]
+    for name in own:
+        if not name.startswith("python:"):
+            message = f"{name!r} is not one of {', '.join(_BUILT_IN)} or python:MODULE:FUNCTION."
+            raise click.BadParameter(message, param_hint="'--scheduler'")
+    if own == names:
+        names.insert(0, "greedy")
+    return {name.removeprefix("python:"): name for name in names} if len(own) > 1 else names
 
 
 @click.command(
@@ -47,6 +61,7 @@ Examples:
   kubestow simulate zone-outage --log events.jsonl --metrics metrics.prom
   kubestow simulate zone-outage --feature-gates SchedulerQueueingHints=false
   kubestow simulate trace.yaml --jobs results.csv --plot completion.svg
+  kubestow simulate trace.yaml --scheduler greedy,fifo,easy-backfill
   kubestow simulate tomorrow.yaml --live
 
 \b
@@ -59,9 +74,11 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
     "--scheduler",
     metavar="NAME",
     shell_complete=lambda ctx, param, incomplete: [each for each in _BUILT_IN if each.startswith(incomplete)],
-    default="greedy",
+    multiple=True,
+    default=["greedy"],
     show_default=True,
-    help="greedy is kube-scheduler's loop, and optimal solves rounds; both runs the two. "
+    help=f"One of {', '.join(BUILT_IN_SCHEDULERS)}; repeat it or use commas for several. "
+    "greedy is kube-scheduler's loop, and optimal solves rounds; both runs the two. "
     "python:MODULE:FUNCTION runs greedy and your scheduler.",
 )
 @click.option("--log", metavar="FILE", type=click.Path(dir_okay=False), help="Write all events (JSON lines).")
@@ -90,7 +107,7 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
 @printing("json", "yaml")
 def simulate(
     scenario: str | None,
-    scheduler: str,
+    scheduler: tuple[str, ...],
     log: str | None,
     metrics: str | None,
     jobs: str | None,
@@ -111,9 +128,7 @@ def simulate(
     from ..instances import scenarios
     from ..models.output_file import require_writable
 
-    if scheduler not in _BUILT_IN and not scheduler.startswith("python:"):
-        message = f"{scheduler!r} is not one of {', '.join(_BUILT_IN)} or python:MODULE:FUNCTION."
-        raise click.BadParameter(message, param_hint="'--scheduler'")
+    schedulers = _schedulers(scheduler)
     if scenario is None and is_kubectl_plugin():
         raise click.UsageError("specify a SCENARIO; `kubectl kubestow instances` lists some")
     reject_options_without_live(cli_options)
@@ -136,7 +151,6 @@ def simulate(
     loaded = replace(loaded, snapshot=cluster.snapshot)
     write_notes(loaded.name, loaded.snapshot.notes)
     log_loaded(loaded.snapshot)
-    schedulers = [scheduler] if scheduler in _BUILT_IN else ["greedy", scheduler]
     result = simulations.simulate(
         loaded, scheduler=schedulers, log=log, metrics=metrics, jobs=jobs, show_progress=not is_quiet()
     )

@@ -41,9 +41,12 @@ def _job_rows(runs: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, ...]]:
     """Yield the statistics of the jobs, without those that no run has."""
     yield "jobs arrived", *(str(jobs["arrived"]) for jobs in runs)
     for key, title in (("waitSeconds", "wait"), ("completionSeconds", "completion time")):
-        for name in ("mean", "p50", "p99"):
+        for name in ("mean", "max", "p50", "p99") if title == "wait" else ("mean", "p50", "p99"):
             if any(jobs[key][name] is not None for jobs in runs):
-                yield f"{title}, {name}", *(_seconds(jobs[key][name]) for jobs in runs)
+                yield (
+                    f"{title}, {'longest' if name == 'max' else name}",
+                    *(_seconds(jobs[key][name]) for jobs in runs),
+                )
     if any(jobs["makespanSeconds"] is not None for jobs in runs):
         yield "slowdown, mean", *(_decimal(jobs["slowdown"]["mean"]) for jobs in runs)
         yield "makespan", *(_seconds(jobs["makespanSeconds"]) for jobs in runs)
@@ -66,13 +69,22 @@ def _group_section(runs: Mapping[str, Any]) -> list[RenderableType]:
     rows = [
         (
             *(group, name, str(jobs["arrived"]), str(jobs["pending"])),
-            *(_seconds(jobs["waitSeconds"][key]) for key in ("mean", "p99")),
+            *(_seconds(jobs["waitSeconds"][key]) for key in ("mean", "max", "p99")),
             _seconds(jobs["completionSeconds"]["mean"]),
         )
         for name, run in runs.items()
         for group, jobs in (run.get("jobs") or {}).get("groups", {}).items()
     ]
-    columns = ("jobs", "scheduler", "arrived", "pending", "mean wait", "p99 wait", "mean completion")
+    columns = (
+        "jobs",
+        "scheduler",
+        "arrived",
+        "pending",
+        "mean wait",
+        "longest",
+        "p99 wait",
+        "mean completion",
+    )
     return section("By group", columns, rows, right_aligned=range(2, len(columns))) if rows else []
 
 
@@ -128,4 +140,4 @@ def _outcome(run: Mapping[str, Any]) -> str:
     outcome += f" at the end, {count(run['evictions'], 'eviction')}"
     if run.get("provenRounds") is not None:
         outcome += f"; {run['provenRounds']} of {count(run['rounds'], 'round')} proven"
-    return outcome
+    return outcome + ("; knows run times" if run.get("knowsRunTimes") else "")

@@ -64,6 +64,7 @@ class Record:
         self.fallbacks = 0
         self.rounds = 0
         self.proven_rounds: int | None = None
+        self.knows_run_times: bool = False
         self.notes: list[str] = []
         self._warm_up_totals: dict[str, float] = {}
         self._pending_since: dict[str, int] = {}

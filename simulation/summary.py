@@ -35,6 +35,7 @@ def summary(run: Simulation) -> dict[str, Any]:
     - `fallbacks` are the pods bound with a spread constraint that fell back to a soft one (KEP-3990).
     - `rounds` is the number of rounds that an optimal or a user's scheduler planned, and `provenRounds`
       that of the optimal ones that were proven within their limit.
+    - `knowsRunTimes` marks a built-in scheduler that reads the exact run times.
     - `tiers` has the samples of users' tiers, if there are any.
     - `hints` counts queueing hints, which decide whether an event requeues a pending pod. kube-scheduler
       would call `asked` of them, and `queue` of those requeue the pod. The simulator calls only `run`,
@@ -56,6 +57,7 @@ def summary(run: Simulation) -> dict[str, Any]:
         **record.totals(),
         "rounds": record.rounds,
         **({} if record.proven_rounds is None else {"provenRounds": record.proven_rounds}),
+        **({"knowsRunTimes": True} if record.knows_run_times else {}),
         "hints": {
             "asked": sum(queue_counts.hints.values()),
             "queue": sum(

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 MEASURES_VERSION: Final = 3
 """Part of each run's id, so that a resumed study never mixes two definitions of a measure."""
 
+KNOWS_RUN_TIMES: Final = "knows the exact run times"
+
 _STATISTICS: Final = ("mean", "p50", "p90", "p95", "p99", "max")
 _DISTRIBUTIONS: Final = {
     "waitSeconds": "wait{}Seconds",
@@ -121,6 +123,8 @@ def run_notes(summary: Mapping[str, Any]) -> list[str]:
     jobs = summary["jobs"]
     caveat = f"times are lower bounds, since jobs are pending or lost at the end: {jobs['pending']}"
     notes = [*summary["notes"], *([caveat] if jobs["pending"] else [])]
+    if summary.get("knowsRunTimes"):
+        notes.append(KNOWS_RUN_TIMES)
     if n_unproven := summary["rounds"] - summary.get("provenRounds", summary["rounds"]):
         notes.append(f"optimal rounds that were not proven: {n_unproven} of {summary['rounds']}")
     return notes

@@ -26,9 +26,13 @@ from ..errors import OptionError
 from ..kubernetes.base import parse_duration
 from ..kubernetes.features import FeatureGates
 from ..kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
+from ..schedulers import BUILT_IN_SCHEDULERS
 from ..search_methods import parse_methods
 
 Scheduler = Literal["optimal", "greedy"]
+"""The names that a user's scheduler cannot have."""
+
+BuiltInName = Annotated[str, Field(json_schema_extra={"enum": [*BUILT_IN_SCHEDULERS]})]
 
 
 MAX_RUNS: Final = 100_000
@@ -319,7 +323,9 @@ def _parse_scheduler(value: Any) -> Any:
     """Parse a map as a user's scheduler and anything else as a built-in one, so that errors fit the form."""
     if isinstance(value, dict | OwnScheduler):
         return TypeAdapter(OwnScheduler).validate_python(value)
-    return TypeAdapter(Scheduler).validate_python(value)
+    if not isinstance(value, str) or value not in BUILT_IN_SCHEDULERS:
+        raise ValueError(f"must be one of {', '.join(BUILT_IN_SCHEDULERS)}, or a map, not {value!r}")
+    return value
 
 
 class StudyFile(StudyPart):
@@ -345,7 +351,7 @@ class StudyFile(StudyPart):
     kind: Literal["Study"] = "Study"
     name: str = Field(default="", max_length=200)
     instances: tuple[Source, ...] = Field(min_length=1)
-    schedulers: tuple[Annotated[Scheduler | OwnScheduler, BeforeValidator(_parse_scheduler)], ...] = Field(
+    schedulers: tuple[Annotated[BuiltInName | OwnScheduler, BeforeValidator(_parse_scheduler)], ...] = Field(
         default=("optimal", "greedy"), min_length=1
     )
     variants: tuple[Variant, ...] = Field(default=(Variant(name="default"),), min_length=1)
@@ -374,6 +380,14 @@ class StudyFile(StudyPart):
         """The number of runs of each instance."""
         runs_per_variant = sum(len(self.seeds) if item == "optimal" else 1 for item in self.schedulers)
         return len(self.variants) * runs_per_variant
+
+    @model_validator(mode="after")
+    def _require_scenarios(self) -> Self:
+        rounds = [number for number, source in enumerate(self.instances) if source.scenario is None]
+        for name in self.schedulers:
+            if rounds and isinstance(name, str) and BUILT_IN_SCHEDULERS[name].needs_scenario:
+                raise ValueError(f"{name} runs only over time, but instances[{rounds[0]}] is not a scenario")
+        return self
 
     @model_validator(mode="after")
     def _require_unique_entries(self) -> Self:

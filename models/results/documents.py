@@ -284,6 +284,7 @@ class SimulatedRun(PlanModel):
     node_hours: float
     rounds: int
     proven_rounds: int | None = None
+    knows_run_times: bool | None = None
     hints: HintCounts
     notes: list[str]
     tiers: dict[str, SampledTier] | None = None

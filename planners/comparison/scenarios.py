@@ -21,6 +21,7 @@ from ...models.lifecycle.owners import owner_key
 from ...models.notes import Note
 from ...models.plan import Plan
 from ...models.plan_model import VerdictCondition
+from ...models.schedulers import BUILT_IN_SCHEDULERS
 from ...models.snapshot import Snapshot
 from ...simulation.engine import Simulation
 from ...simulation.job_order import has_simulated_order
@@ -39,15 +40,26 @@ Decide = Callable[[Snapshot], Placements | Plan]
 def simulation_of(
     scenario: Scenario, scheduler: str | Decide, options: SolveOptions | None = None
 ) -> Simulation:
-    """Prepare a run of `greedy`, `optimal` or a user's scheduler. `options` are as in `OptimalScheduler`."""
-    if scheduler == "greedy":
-        return Simulation(scenario)
+    """Prepare a run of a built-in or a user's scheduler. `options` are as in `OptimalScheduler`."""
+    run = Simulation(scenario) if scheduler == "greedy" else _in_rounds(scenario, scheduler, options)
+    run.record.knows_run_times = isinstance(scheduler, str) and BUILT_IN_SCHEDULERS[scheduler].knows_run_times
+    return run
+
+
+def _in_rounds(scenario: Scenario, scheduler: str | Decide, options: SolveOptions | None) -> Simulation:
     from .simulate import OptimalScheduler
 
-    if isinstance(scheduler, str):
+    if scheduler == "optimal":
         return Simulation(scenario, partial(OptimalScheduler, options=options))
-    planner = partial(_own_round, scheduler)
+    planner = partial(_own_round, partial(_baseline, scheduler) if isinstance(scheduler, str) else scheduler)
     return Simulation(scenario, partial(OptimalScheduler, options=options, planner=planner))
+
+
+def _baseline(name: str, snapshot: Snapshot) -> Placements | Plan:
+    from ...instances.inputs.placements import returned_placements
+    from ..policies.baselines import BASELINES
+
+    return returned_placements(snapshot, f"scheduler {name}", BASELINES[name](snapshot))
 
 
 def simulated_summary(

@@ -134,7 +134,7 @@ CALLS = [
     (
         "a scheduler is not known",
         lambda: ks.simulate("stockout-falls-back", scheduler="z"),
-        "scheduler: must be one of greedy, optimal, both, a function",
+        "scheduler: must be one of greedy, optimal, fifo",
     ),
     ("gates are a number", lambda: ks.cluster(feature_gates=3), "feature_gates: must be a string"),
     (

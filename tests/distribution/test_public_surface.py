@@ -67,7 +67,9 @@ def test_released_flags_are_accepted(name):
         took_value, takes_value = old["value"], not options[flag].is_flag
         assert takes_value == took_value, flag
         for choice in old.get("choices", ()):  # Raises if the value is no longer accepted.
-            options[flag].process_value(command.context_class(command), choice)
+            options[flag].process_value(
+                command.context_class(command), [choice] if options[flag].multiple else choice
+            )
         assert old.get("required") or not options[flag].required, flag
     assert {flag for flag, option in options.items() if option.required} <= dict(old_flags).keys()
 

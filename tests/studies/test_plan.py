@@ -295,7 +295,7 @@ INVALID_STUDIES = [
     (
         "an unknown scheduler",
         "{instances: [rounds], schedulers: [opt]}",
-        "schedulers[0]: must be optimal or greedy, not 'opt'",
+        "schedulers[0]: must be one of greedy, optimal, fifo",
     ),
     ("zero time limit", "{instances: [rounds], timeLimit: 0}", "timeLimit: must be more than 0, not 0"),
     ("a string for a number", "{instances: [rounds], threads: a}", "threads: must be an integer, not 'a'"),

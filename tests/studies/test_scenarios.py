@@ -87,7 +87,7 @@ def test_pod_that_the_scheduler_skips_is_offered_again():
         (lambda snapshot: None, "at 10 s: scheduler given: must return a mapping"),
         (lambda snapshot: {"a": "nowhere"}, "'nowhere' is not a node"),
         ([first_fit, first_fit], "pass a mapping with distinct names"),
-        ("best", "must be one of greedy, optimal, both, a function"),
+        ("best", "must be one of greedy, optimal, fifo"),
     ],
 )
 def test_bad_scheduler_is_named(schedule, message):

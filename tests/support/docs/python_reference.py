@@ -13,7 +13,7 @@ from kubestow.api.builders.pods import PodBuilder
 from kubestow.api.builders.policies import BudgetBuilder
 from kubestow.api.device_views import DeviceRequestView, DeviceView
 from kubestow.api.results import Result
-from kubestow.api.round_view import NodeView, PodView
+from kubestow.api.round_view import JobView, NodeView, PodView
 from kubestow.api.search import Search
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.moves import MoveOptions
@@ -45,6 +45,7 @@ def sections():
             *(item for item in classes if not issubclass(item, Result)),
             NodeView,
             PodView,
+            JobView,
             DeviceView,
             DeviceRequestView,
         ],

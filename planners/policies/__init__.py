@@ -1,0 +1,1 @@
+"""The view on which Python schedulers work, and the built-in queueing policies that use it."""
