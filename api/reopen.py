@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..framework.build import build_cluster
 from ..models.extensions import differing_rules
+from ..models.other_systems import without_reservations
 from ..models.progress import ProgressListener, ignore_progress
 from ..models.tiers import preference_among
 from ..solver.plans.device_allocations import chosen_devices
@@ -26,6 +28,8 @@ def reopen(cluster: Cluster, plan: Plan, watch: ProgressListener = ignore_progre
     ReplayFailure
         If the plan is not valid on this cluster: it was made for another one, or has been changed.
     """
+    if released := plan.valid_releases():
+        cluster = build_cluster(without_reservations(cluster.snapshot, released))
     moves, chosen = moves_of(cluster, plan), chosen_devices(cluster, plan)
     if differing_rules(plan.extensions):
         run = replay_moves(cluster, moves, chosen, watch)

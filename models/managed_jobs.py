@@ -31,6 +31,10 @@ class ManagedJob:
         If the system may preempt more jobs for it than the model allows, the cause of that condition.
     required_labels : tuple of str
         The system skips the nodes that lack one of these labels.
+    own_eviction : str
+        If the system may evict it without a preemptor, as after a timeout, the cause of that condition.
+    reserved : tuple
+        Its part of `Quota.used`, by quota name. Evicting its pods does not free that.
     """
 
     system: System
@@ -40,3 +44,5 @@ class ManagedJob:
     reclaims_within_nominal: bool = False
     more_victims: str = ""
     required_labels: tuple[str, ...] = ()
+    own_eviction: str = ""
+    reserved: tuple[tuple[str, int], ...] = ()

@@ -5,12 +5,16 @@ Sources: kueue pkg/cache/scheduler/tas_nodes_cache.go; KAI-Scheduler pkg/schedul
 
 from __future__ import annotations
 
+from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from .kubernetes.node import Taint
 from .node_matching import first_untolerated, selects
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from .kubernetes.node import Node
     from .kubernetes.pod import Pod
     from .managed_jobs import ManagedJob, System
@@ -32,6 +36,18 @@ def baseline_notes(snapshot: Snapshot) -> list[str]:
     systems = " or ".join(deciding_systems(snapshot))
     remedy = "score its own result with compare --placements LATER_DUMP"
     return [f"greedy is kube-scheduler's algorithm, not {systems}; {remedy}"] if systems else []
+
+
+def without_reservations(snapshot: Snapshot, job_keys: Collection[str]) -> Snapshot:
+    """Return a snapshot in which the quota that is reserved for some admitted jobs is free."""
+    if not job_keys:
+        return snapshot
+    freed = Counter[str]()
+    for job in set(snapshot.managed_jobs.values()):
+        if job.key in job_keys:
+            freed.update(dict(job.reserved))
+    quotas = (replace(quota, used=max(quota.used - freed[quota.name], 0)) for quota in snapshot.quotas)
+    return replace(snapshot, quotas=tuple(quotas))
 
 
 class SkippedNodes:

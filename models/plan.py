@@ -267,6 +267,7 @@ class Plan(DocumentModel):
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`.
     Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.
+    A given plan may use the quota of `released_jobs`, which Kueue has evicted; it is then inadmissible.
     """
 
     instance: str
@@ -294,9 +295,11 @@ class Plan(DocumentModel):
     exposure: Exposure | None = None
     preconditions: tuple[NodePrecondition, ...] = ()
     other_systems: tuple[str, ...] = ()
+    released_jobs: tuple[str, ...] = ()
 
     omitted_if_empty = (
         "other_systems",
+        "released_jobs",
         "limits",
         "weight_by",
         "certificates",
@@ -307,6 +310,10 @@ class Plan(DocumentModel):
         "without_violations",
         "extra_rights",
     )
+
+    def valid_releases(self) -> tuple[str, ...]:
+        """Return the `released_jobs` that a replay accepts: only those of a given, inadmissible plan."""
+        return self.released_jobs if self.scheduler == "given" and not self.stats.admissible else ()
 
     def vector(self) -> tuple[int, ...]:
         """Tier values with `max` tiers negated: the lexicographically smaller vector is the better one."""

@@ -76,7 +76,7 @@ API_VALUES: Final = (
     r"|(Not)?(Terminating|BestEffort)|PriorityClass|CrossNamespacePodAffinity"
     r"|OnDelete|PodEvicted|\*|(Abort|Terminate|Complete)Job|Restart(Job|Task|Partition|Pod)"
     r"|WhenEmpty|WhenEmptyOrUnderutilized|Empty|Underutilized|Drifted|Unhealthy"
-    r"|Inqueue|None|External|LiveMigrate(IfPossible)?"
+    r"|Ready|Retry|Rejected|Inqueue|None|External|LiveMigrate(IfPossible)?"
     r"|WhenUnderutilized|Balanced|ResumeJob|VolumeAttributesClass|openshift\.io/Image(Stream)?"
 )
 """A pattern for the API's enumerations that the models hold as plain text."""

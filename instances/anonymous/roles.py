@@ -169,6 +169,7 @@ _ROLES: Final = {
     "PodSet": "name=name",
     "PodSetStatus": "name=name flavors=flavors resourceUsage=amounts",
     "PodSetRequest": "name=name resources=amounts",
+    "AdmissionCheckState": "state=enum",
     "KueueAdmission": "clusterQueue=name",
     "TopologyAssignment": "levels=key",
     "AssignedDomain": "values=value",

@@ -104,6 +104,7 @@ _CONDITIONS: Final = frozenset(
         *("DisruptionTarget", "NodeProvisioningInProgress", "PodResizePending", "PodResizeInProgress"),
         *("MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable"),
         *("Finished", "Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"),
+        *("PodsReady", "DeactivationTarget"),
         *("QuotaReserved", "Admitted", "Evicted", "LiveMigratable", "ReplicaFailure"),
     )
 )

@@ -27,6 +27,7 @@ from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.managed_jobs import ManagedJob
 from ...models.quota_tree import QuotaUsage, quota_name
+from .kueue_evictions import OwnEvictions
 from .kueue_exclusions import counts_other_resources, is_shown_to_count, uncounted_resources
 from .kueue_preemption import KueueJob, LaterVictims, PreemptionCandidates
 from .kueue_quotas import QueueTree, queue_title
@@ -83,6 +84,7 @@ class KueueAdmission:
         self._namespaces = {item.name: item.metadata.labels for item in translation.snapshot.namespaces}
         self._nodes = {node.name: node.metadata.labels for node in translation.snapshot.nodes}
         self._uncounted = uncounted_resources(translation.objects(kueue.KueueWorkload).values())
+        self._own_evictions = OwnEvictions(translation)
         self._admitted: list[_QueueEntry] = []
         self._pending: list[_QueueEntry] = []
 
@@ -94,7 +96,10 @@ class KueueAdmission:
         translation.record_waiting_reason(workload, workload.status.conditions, pods)
         queue = self._flavors.queue_of(workload)
         checks = self._flavors.fit_check([choice for item in sets for choice in item.choices])
-        managed = ManagedJob("Kueue", workload.key, checks, is_admitted=admitted)
+        cause = (
+            self._own_evictions.cause(workload, queue, pods, has_hosts=checks == "hosts") if admitted else ""
+        )
+        managed = ManagedJob("Kueue", workload.key, checks, is_admitted=admitted, own_eviction=cause)
         translation.manage(managed, pods)
         if not (admitted and workload.spec.active) and (reason := self._ineligible(workload, queue, pods)):
             translation.keep_pending(reason, pods)
@@ -240,14 +245,20 @@ class KueueAdmission:
 
     def _add_quotas(self) -> None:
         """Add the quotas to the translation, each with the usage that admitted Workloads have reserved."""
-        used = sum((entry.job.usage for entry in self._admitted), Counter[str]())
+        used = Counter[str]()
         # `_reserve` counted each pod in its job's usage and marked it `reserved`. `_allow_preemption` then
         # unmarked the possible victims, so that evicting one frees quota. The solver charges those pods
         # itself, so they must not also count in `used`.
-        for pod in (self._translation.current(pod) for entry in self._admitted for pod in entry.job.running):
-            if (queueing := pod.spec.queueing) and not queueing.reserved:
-                for [charge] in queueing.charges:  # from `_fixed_charges`, so without alternatives
-                    used.subtract(dict(charge.amounts))
+        for entry in self._admitted:
+            reserved = entry.job.usage.copy()
+            for pod in map(self._translation.current, entry.job.running):
+                if (queueing := pod.spec.queueing) and not queueing.reserved:
+                    for [charge] in queueing.charges:  # from `_fixed_charges`, so without alternatives
+                        reserved.subtract(dict(charge.amounts))
+            used.update(reserved)
+            self._translation.manage(
+                replace(entry.managed, reserved=tuple((+reserved).items())), entry.job.pods
+            )
         # The floor of 0 is a precaution: `_reserve` has added every charge that it put on a running pod.
         self._translation.quotas += [
             replace(quota, used=max(used[name], 0)) for name, quota in self._usage.quotas.items()

@@ -109,11 +109,9 @@ def _is_queued(job: Job, pods: list[Pod]) -> bool:
 def is_active(item: KueueWorkload) -> bool:
     """Whether a Workload is unfinished, not being deleted, and not sent to another cluster.
 
-    A deactivated one counts once it has lost its admission: it then waits until it is activated again.
+    A deactivated one counts: it waits until it is activated again.
     """
-    return (item.spec.active or not item.status.admission) and not (
-        _is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp
-    )
+    return not (_is_finished(item) or item.status.cluster_name or item.metadata.deletion_timestamp)
 
 
 def _merged_slices(workloads: list[KueueWorkload]) -> tuple[dict[str, KueueWorkload], dict[str, str]]:

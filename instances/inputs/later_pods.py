@@ -73,7 +73,7 @@ class _Domains:
         def position(pod: Pod) -> tuple[bool, bool, list[str], int, str]:
             labels = self._labels.get(pod.spec.node_name or pod.spec.node_selector.get(HOSTNAME, ""))
             domain = [(labels or {}).get(key, "") for key in keys]
-            return pod.is_terminal, labels is None, domain, len(pod.name), pod.name
+            return pod.is_terminal or pod.is_terminating, labels is None, domain, len(pod.name), pod.name
 
         return sorted(new, key=position)
 

@@ -13,9 +13,10 @@ from ...models.errors import InputError
 from ...models.inputs.placements import Placements
 from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.kubernetes.kueue import KueueWorkload
-from ...models.lifecycle.owners import is_made_up
+from ...models.lifecycle.owners import is_made_up, owner_key
 from ...models.plan import Plan
 from ...models.validation.reading import first_error
+from ..gangs.kueue_evictions import is_evicted, statuses
 from ..gangs.kueue_flavors import HOSTNAME
 from ..gangs.kueue_workloads import is_active
 from ..gangs.translation import group_pods_by
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
     from ...models.kubernetes.pod import Pod
+    from ...models.managed_jobs import ManagedJob
     from ...models.snapshot import Snapshot
 
 # The signs of each format: a CSV header with `pod` and `node`, a Binding or Eviction, and a kubestow plan.
@@ -110,7 +112,9 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     """
     later, node_names = later_pods(before, after), {node.name for node in before.nodes}
     pods = [pod for pod in before.pods if not pod.is_terminal]
-    awaits_pods = any(map(is_made_up, pods)) and any(node.name in node_names for node in after.nodes)
+    awaits_pods = (before.managed_jobs or any(map(is_made_up, pods))) and any(
+        node.name in node_names for node in after.nodes
+    )
     if (after.pods or after.nodes) and not (awaits_pods or any(pod.key in later for pod in pods)):
         raise InputError(
             after.name, "", "", f"has no pod of {before.name}; give a later dump of that cluster"
@@ -120,11 +124,15 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     # A dump with neither nodes nor earlier running pods may list only the new pods, so it shows no evictions.
     shows_evictions = bool(after.nodes) or any(pod.key in later for pod in running)
     gone = {pod.key for pod in running if shows_evictions and _has_left(pod, later.get(pod.key))}
-    requeued = _requeued(before, after, running, gone)
+    evicted_jobs = dict(_evicted_jobs(before, after, pods, gone))
+    requeued = {pod.key for members in evicted_jobs.values() for pod in members if pod.spec.node_name}
+    withdrawn = {pod.key for members in evicted_jobs.values() for pod in members} - requeued
     hosts = {node.metadata.labels.get(HOSTNAME, node.name): node.name for node in before.nodes}
     nodes = {}  # by pending pod, its new node
     n_unbound = 0
     for pod, later_pod in ((pod, later[pod.key]) for pod in pending if pod.key in later):
+        if pod.key in withdrawn:
+            continue
         nominated = later_pod.status.nominated_node_name
         node = later_pod.spec.node_name or (
             None if nominated == pod.status.nominated_node_name else nominated
@@ -144,6 +152,9 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
         "ignored placements on nodes that the instance lacks": sum(
             n not in node_names for n in nodes.values()
         ),
+        "new pods of Workloads that Kueue has evicted count as pending": sum(
+            bool(later[key].spec.node_name) for key in withdrawn if key in later
+        ),
         "pods that are admitted but have no node count as pending": n_unbound,
         "pods for which it has no pod of the same workload count as pending": sum(
             is_made_up(pod) and pod.key not in later for pod in pending
@@ -155,6 +166,7 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
         {key: node for key, node in nodes.items() if node in node_names},
         evicted=frozenset(gone | requeued) if shows_evictions or requeued else None,
         requeued=frozenset(requeued),
+        released_jobs=tuple(job.key for job in evicted_jobs if job.reserved),
         observed=True,
         allocations=tuple(_allocations(before, after, {later[key].key: node for key, node in nodes.items()})),
         notes=tuple(f"{after.name}: {text}: {n}" for text, n in counts.items() if n),
@@ -170,18 +182,38 @@ def _has_left(pod: Pod, later: Pod | None) -> bool:
     )
 
 
-def _requeued(before: Snapshot, after: Snapshot, running: list[Pod], gone: set[str]) -> set[str]:
-    """Return the running pods of the Workloads that Kueue has evicted, and perhaps admitted again."""
-    workloads = {item.key: item for item in after.custom_resources if isinstance(item, KueueWorkload)}
-    requeued = set()
-    for job, pods in group_pods_by(running, lambda pod: before.managed_jobs.get(pod.key)).items():
-        if job and job.system == "Kueue" and (workload := workloads.get(job.key)) and is_active(workload):
-            keys = {pod.key for pod in pods}
-            if keys <= gone or any(
-                c.type == "Evicted" and c.status == "True" for c in workload.status.conditions
-            ):
-                requeued |= keys
-    return requeued
+def _evicted_jobs(
+    before: Snapshot, after: Snapshot, pods: list[Pod], gone: set[str]
+) -> Iterator[tuple[ManagedJob, list[Pod]]]:
+    """Yield the Workloads that Kueue has evicted, with their pods. One that held quota may have it again."""
+    earlier, later = _workloads(before), _workloads(after)
+    for job, members in group_pods_by(pods, lambda pod: before.managed_jobs.get(pod.key)).items():
+        if job is None or job.system != "Kueue":
+            continue
+        running = {pod.key for pod in members if pod.spec.node_name}
+        has_left = bool(running) and running <= gone
+        if (workload := later.get(job.key)) is None:
+            if has_left and job.own_eviction and not later:  # a dump without Workloads
+                yield job, members
+        elif is_active(workload) and (
+            has_left or is_evicted(workload) or _has_lost_admission(earlier.get(job.key), workload)
+        ):
+            yield job, members
+
+
+def _workloads(snapshot: Snapshot) -> dict[str, KueueWorkload]:
+    """Return the Workloads by key, and by their Job's, which one that is derived from the Job has."""
+    workloads = [item for item in snapshot.custom_resources if isinstance(item, KueueWorkload)]
+    by_job = {
+        owner_key(item)[1]: item for item in sorted(workloads, key=is_active) if item.metadata.controller
+    }
+    return by_job | {item.key: item for item in workloads}
+
+
+def _has_lost_admission(earlier: KueueWorkload | None, later: KueueWorkload) -> bool:
+    if earlier is None or earlier.status.admission in (None, later.status.admission):
+        return False
+    return later.status.admission is None or "Evicted" in statuses(later.status.conditions)
 
 
 def _allocations(before: Snapshot, after: Snapshot, nodes: Mapping[str, str]) -> Iterator[dict[str, Any]]:

@@ -29,6 +29,8 @@ class Placements:
         In a simulation, the seconds after which the scheduler asks to be called even if nothing changes.
     requeued : frozenset of str
         The evicted pods whose Workload is still active in a dump, and so has not ended by itself.
+    released_jobs : tuple of str
+        The evicted Workloads whose quota no plan can free, as after a timeout.
     """
 
     source: str
@@ -41,6 +43,7 @@ class Placements:
     log: bytes = field(default=b"", compare=False, repr=False)
     wake_after: float | None = None
     requeued: frozenset[str] = frozenset()
+    released_jobs: tuple[str, ...] = ()
 
 
 class Decisions(dict[str, str | None]):

@@ -25,6 +25,7 @@ ROLE_HASH: Final = "kueue.x-k8s.io/role-hash"
 GROUP_NAME: Final = "kueue.x-k8s.io/pod-group-name"
 GROUP_TOTAL: Final = "kueue.x-k8s.io/pod-group-total-count"
 MIN_PARALLELISM: Final = "kueue.x-k8s.io/job-min-parallelism"
+MAX_EXECUTION_TIME: Final = "kueue.x-k8s.io/max-exec-time-seconds"
 REQUIRED: Final = "kueue.x-k8s.io/podset-required-topology"
 PREFERRED: Final = "kueue.x-k8s.io/podset-preferred-topology"
 SLICE_LEVEL: Final = "kueue.x-k8s.io/podset-slice-required-topology"
@@ -108,6 +109,7 @@ class KueueWorkloadSpec(CustomPart):
     queue_name: str = ""
     priority: Int32 | None = None
     active: Bool = True
+    maximum_execution_time_seconds: Int32 | None = None
 
     @model_validator(mode="after")
     def _unique_names(self) -> Self:
@@ -140,11 +142,18 @@ class KueueAdmission(CustomPart):
     pod_set_assignments: tuple[PodSetStatus, ...] = ()
 
 
+class AdmissionCheckState(CustomPart):
+    """The progress of one admission check."""
+
+    state: str = "Pending"
+
+
 class KueueWorkloadStatus(CustomPart):
     """Admission state; `cluster_name` is set if MultiKueue runs the Workload elsewhere."""
 
     conditions: tuple[Condition, ...] = ()
     admission: KueueAdmission | None = None
+    admission_checks: tuple[AdmissionCheckState, ...] = ()
     reclaimable_pods: tuple[PodSetStatus, ...] = ()
     resource_requests: tuple[PodSetRequest, ...] | None = None
     cluster_name: str = ""

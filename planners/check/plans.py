@@ -22,6 +22,7 @@ from ...framework.rules.rights import is_held
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
+from ...models.other_systems import without_reservations
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
@@ -47,7 +48,7 @@ _STATED_PLAN: Final = "the steps form the stated plan"
 
 def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     """Replay a plan of `solve -o json` and check its bounds."""
-    cluster = build_cluster(snapshot)
+    cluster = build_cluster(without_reservations(snapshot, plan.valid_releases()))
     prefer = tiers.preference_among([tier.name for tier in plan.tiers])
     replayed = Finding(_EVERY_STEP, True, f"{len(plan.steps)} steps replayed")
     try:
@@ -120,6 +121,8 @@ def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     broken_rule = next(inadmissible(cluster, moves), "")
     if not broken_rule and not evaluate_outcome(cluster, outcome).within_limits:
         broken_rule = "a guarded victim violates its PDB"
+    if released := plan.valid_releases():
+        broken_rule = f"it assumes that the quota of Workload {released[0]} is free"
     if not broken_rule:
         yield Finding("the plan is not admissible", False, "no rule of a plan is broken")
     elif plan.scheduler == "optimal" and greedy_outcome(cluster)[0].moves != tuple(moves):

@@ -19,6 +19,7 @@ from ...framework.state.moves import Bind, Deallocate, Leave, Move, pods_leaving
 from ...framework.state.state import State
 from ...models.errors import InputError
 from ...models.notes import Note
+from ...models.other_systems import without_reservations
 from ...models.plan import Plan, Stats
 from ...solver.deadline import Deadline
 from ...solver.ordering.assignment import Assignment
@@ -53,7 +54,8 @@ def score_given(
     ReplayFailure
         If no order is found in which every binding passes every filter.
     """
-    cluster = build_cluster(options.applied_to(snapshot))
+    released = given.released_jobs
+    cluster = build_cluster(without_reservations(options.applied_to(snapshot), released))
     require_supported(cluster)
     devices = read_allocations(cluster, given.allocations)
     notes: list[str] = []
@@ -76,13 +78,15 @@ def score_given(
     broken_rule = next(
         inadmissible(cluster, moves), "" if value.within_limits else "a guarded victim violates its PDB"
     )
+    if released:
+        broken_rule = f"Kueue has evicted Workload {released[0]}, whose quota no plan can free"
     if broken_rule:
         notes.append(f"{source}: not admissible, so the bounds do not apply to it: {broken_rule}")
     outcome = replace(outcome, admissible=not broken_rule)
     plan = build_plan(
         cluster, outcome, value, None, "given", Stats(verified=True, admissible=not broken_rule)
     )
-    plan = plan.model_copy(update={"notes": (*plan.notes, *notes)})
+    plan = plan.model_copy(update={"notes": (*plan.notes, *notes), "released_jobs": released})
     return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
 
 

@@ -30,6 +30,11 @@ def cluster_of(name):
     return snapshot_of(deepcopy(ROUNDS[name]["items"]))
 
 
+def other_than_timeouts(conditions):
+    """No pod of the recorded rounds is ready, but no timeout ran out, so that excuses no outcome."""
+    return [item for item in conditions if "waitForPodsReady" not in item.cause]
+
+
 def slow_unless_conditional(names):
     cases = []
     for name in names:
@@ -58,12 +63,13 @@ def test_no_recorded_outcome_beats_an_unconditional_bound(name):
     plan, recorded = ks.solve(snapshot, work_limit=5).plan, recorded_tiers(snapshot, ROUNDS[name]["outcome"])
     assert plan.status == "OPTIMAL"
     signed = [(-1 if t.sense == "max" else 1, t) for t in plan.tiers if t.name.startswith(("sched", "evict"))]
-    assert plan.conditions or [s * recorded[t.name] for s, t in signed] >= [s * t.bound for s, t in signed]
+    holds = [s * recorded[t.name] for s, t in signed] >= [s * t.bound for s, t in signed]
+    assert holds or other_than_timeouts(plan.conditions)
 
 
 @pytest.mark.parametrize("name", CONDITIONS)
 def test_condition_names_how_kueue_differs(name):
-    [condition] = ks.solve(cluster_of(name), work_limit=5).conditions
+    [condition] = other_than_timeouts(ks.solve(cluster_of(name), work_limit=5).conditions)
     assert CONDITIONS[name] in condition.cause
 
 
@@ -105,7 +111,7 @@ def test_dump_of_workloads_scores_as_recorded(name):
     result = ks.compare(snapshot, placements=later, work_limit=5)
     given, recorded = result.given.plan, recorded_tiers(snapshot, ROUNDS[name]["outcome"])
     assert len(given.placed()) + len(given.evictions) == recorded.total()
-    assert result.optimal.conditions or result.optimal >= result.given
+    assert other_than_timeouts(result.optimal.conditions) or result.optimal >= result.given
     assert ks.check(result.to_dict(), snapshot).holds
 
 
