@@ -187,6 +187,7 @@ def _assemble(
         feature_gates=feature_gates or FeatureGates(),
         configuration=next(iter(objects.of(KubeSchedulerConfiguration)), None),
         ignored=dict(objects.ignored),
+        name_patterns=objects.name_patterns,
         pod_warnings=objects.pod_warnings.by_pod(),
         autoscaler_minimums={" ".join(each.target): each.replicas for each in objects.unread.minimums},
         lists_runtime_classes=was_listed(objects, "RuntimeClass"),

@@ -51,6 +51,7 @@ from .kubernetes.storage import (
     VolumeAttachment,
 )
 from .managed_jobs import ManagedJob
+from .name_patterns import NamePattern
 from .quota_tree import Quota
 
 
@@ -124,6 +125,8 @@ class Snapshot:
         By a pod's key, the rules in its spec that come from another system, such as Kueue.
     managed_jobs : mapping
         By a pod's key, its job in the system that admits or places it, such as Kueue.
+    name_patterns : mapping
+        By the kind and key of an object that kubestow has named, the real object that will own its pods.
     documents : Documents or None
         Its source, if that is a set of files.
     """
@@ -154,6 +157,7 @@ class Snapshot:
     real_names: Mapping[str, str] = field(default_factory=dict, compare=False, kw_only=True)
     imposed_rules: Mapping[str, tuple[ImposedRule, ...]] = field(default_factory=dict, compare=False)
     managed_jobs: Mapping[str, ManagedJob] = field(default_factory=dict, compare=False)
+    name_patterns: Mapping[tuple[str, str], NamePattern] = field(default_factory=dict, compare=False)
     documents: Documents | None = field(default=None, compare=False, repr=False)
 
     nodes: tuple[Node, ...] = ()

@@ -14,13 +14,15 @@ from ...models.kubernetes import kueue, volcano
 from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.owners import Owners, is_made_up, owner_key, workloads_in
 from ..gangs.kueue_flavors import HOSTNAME
+from .later_owners import OwnedPods, match_owners, shape
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Iterator
+    from collections.abc import Callable, Hashable, Iterator, Mapping
 
     from ...models.kubernetes.meta import KubeObject
     from ...models.kubernetes.pod import Pod
     from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+    from ...models.name_patterns import NamePattern
     from ...models.snapshot import Snapshot
 
 _Owner = tuple[str, str]
@@ -31,19 +33,29 @@ _POD_SET_LABELS: Final = (*kueue.POD_SET_LABELS, volcano.TASK)
 def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:
     """Return the later pod for the key of each earlier pod that has one."""
     unmatched = {pod.key: pod for pod in after.pods}
-    matched, made_up = {}, defaultdict(list)
+    matched = {}
+    made_up: dict[_Owner, list[Pod]] = defaultdict(list)
     for pod in before.pods:
         namesake = unmatched.get(pod.key)
-        if is_made_up(pod) and not pod.spec.node_name and pod.metadata.controller:
-            made_up[owner_key(pod)].append(pod)
+        if has_made_up_name(before, pod) and (pod.metadata.controller or not namesake):
+            made_up[
+                owner_key(pod) if is_made_up(pod) and pod.metadata.controller else ("Pod", pod.key)
+            ].append(pod)
         elif namesake and (namesake.spec.node_name or not is_made_up(namesake) or is_made_up(pod)):
             matched[pod.key] = unmatched.pop(pod.key)
-        elif not (pod.spec.node_name or pod.metadata.uid):  # perhaps a step of an Argo Workflow
-            made_up["Workflow", pod.key.rpartition("-")[0]].append(pod)
     if not made_up:
         return matched
     earlier, later = _Lineage(before), _Lineage(after)
+    made_up, patterns = _by_real_owner(before, made_up, earlier)
     owner_by_name = {name: owner for owner in made_up for name in earlier.other_names(owner, later)}
+    if patterns:
+        known = {name for pod in before.pods for name in earlier.of(pod)} | earlier.parents.keys()
+        new_owners = defaultdict(list)
+        for pod in unmatched.values():
+            for name in set(later.of(pod)) - known:
+                if name[0] != "Pod" or not pod.metadata.controller:
+                    new_owners[name].append(pod)
+        owner_by_name |= match_owners(patterns, earlier.described(made_up), later.described(new_owners))
     owner_by_name |= {owner: owner for owner in made_up}
     # A hand-written dump may only repeat the made-up names.
     owner_by_name |= {("Pod", pod.key): owner for owner, pods in made_up.items() for pod in pods}
@@ -55,6 +67,25 @@ def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:
     for owner, pods in new.items():
         matched |= _pairs(sorted(made_up[owner], key=_subgroup_order), domains.ordered(pods, made_up[owner]))
     return matched
+
+
+def has_made_up_name(snapshot: Snapshot, pod: Pod) -> bool:
+    """Whether a pod is pending, and will have another name in the cluster."""
+    return not pod.spec.node_name and (
+        (is_made_up(pod) and bool(pod.metadata.controller)) or ("Pod", pod.key) in snapshot.name_patterns
+    )
+
+
+def _by_real_owner(
+    snapshot: Snapshot, made_up: Mapping[_Owner, list[Pod]], lineage: _Lineage
+) -> tuple[dict[_Owner, list[Pod]], list[NamePattern]]:
+    """Regroup the pods of the owners that kubestow has named, and return the patterns of the real names."""
+    grouped, patterns = defaultdict(list), {}
+    for owner, pods in made_up.items():
+        if pattern := next(filter(None, map(snapshot.name_patterns.get, lineage.of(pods[0]))), None):
+            patterns[pattern] = True
+        grouped[(pattern.kind, pattern.key) if pattern else owner].extend(pods)
+    return grouped, list(patterns)
 
 
 class _Domains:
@@ -95,6 +126,11 @@ class _Lineage:
         self._snapshot, self._owners = snapshot, Owners(snapshot)
         items: list[KubeObject] = [*workloads_in(snapshot), *snapshot.custom_resources]
         self.parents = {(item.kind, item.key): owner_key(item) for item in items}
+        self._labels = {(item.kind, item.key): item.metadata.labels for item in items}
+
+    def described(self, pods: Mapping[_Owner, list[Pod]]) -> dict[_Owner, OwnedPods]:
+        """Add each owner's labels to its pods."""
+        return {owner: OwnedPods(self._labels.get(owner, {}), each) for owner, each in pods.items()}
 
     def other_names(self, owner: _Owner, later: _Lineage) -> Iterator[_Owner]:
         """Yield the workload for which an owner of made-up pods stands, such as a Kueue Workload's job."""
@@ -102,8 +138,6 @@ class _Lineage:
         if kind == "Workload" or owner not in later.parents:
             if any(parent := self.parents.get(owner, ("", ""))):
                 yield parent
-            elif kind == "Job" and key.endswith("-next"):
-                yield "CronJob", key.removesuffix("-next")
             elif kind == "ReplicaSet":
                 yield "Deployment", key.rpartition("-")[0]
 
@@ -134,11 +168,13 @@ def _pairs(made_up: list[Pod], new: list[Pod]) -> dict[str, Pod]:
     """
     labels = _distinguishing_labels(made_up, new)
     pod_set_labels = [key for key in labels if key in _POD_SET_LABELS]
+    selector_keys = {key for pod in made_up for key in pod.spec.node_selector}
 
     def values(pod: Pod, keys: list[str]) -> Hashable:
         return tuple(map(pod.metadata.labels.get, keys)), _daemon_node(pod)
 
     similarities: tuple[Callable[[Pod], Hashable], ...] = (
+        lambda pod: (values(pod, labels), shape(pod, selector_keys)),
         lambda pod: (values(pod, labels), frozenset(pod_requests(pod).items())),
         lambda pod: values(pod, labels),
         lambda pod: (values(pod, pod_set_labels), frozenset(pod_requests(pod).items())),

@@ -24,7 +24,7 @@ from ..manifests import parse_snapshot
 from ..parsing.documents import as_utf8, read_documents
 from ..parsing.objects import unroll
 from ..parsing.rows import rows_of
-from .later_pods import later_pods
+from .later_pods import has_made_up_name, later_pods
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -112,7 +112,7 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
     """
     later, node_names = later_pods(before, after), {node.name for node in before.nodes}
     pods = [pod for pod in before.pods if not pod.is_terminal]
-    awaits_pods = (before.managed_jobs or any(map(is_made_up, pods))) and any(
+    awaits_pods = (before.managed_jobs or before.name_patterns or any(map(is_made_up, pods))) and any(
         node.name in node_names for node in after.nodes
     )
     if (after.pods or after.nodes) and not (awaits_pods or any(pod.key in later for pod in pods)):
@@ -157,7 +157,7 @@ def observed_placements(before: Snapshot, after: Snapshot) -> Placements:
         ),
         "pods that are admitted but have no node count as pending": n_unbound,
         "pods for which it has no pod of the same workload count as pending": sum(
-            is_made_up(pod) and pod.key not in later for pod in pending
+            has_made_up_name(before, pod) and pod.key not in later for pod in pending
         ),
         "it places none of the instance's pending pods": 0 if nodes else len(pending),
     }

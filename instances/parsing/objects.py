@@ -21,9 +21,10 @@ from ...models.kubernetes.custom_workloads import CustomWorkload, to_custom_work
 from ...models.kubernetes.defaulting import default_pod
 from ...models.kubernetes.field_paths import PathError, value_at
 from ...models.kubernetes.kinds import CUSTOM_KINDS, KINDS, find_kind, qualified_kind
-from ...models.kubernetes.meta import KubeObject, generated_name
+from ...models.kubernetes.meta import KubeObject, generated_name, generated_name_expression
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
+from ...models.name_patterns import NamePattern
 from ...models.notes import Note
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.validation import check, check_new, read, title
@@ -52,7 +53,7 @@ from .recognition import (
     with_inferred_kind,
 )
 from .simulator_export import unwrap_export
-from .submitted import JOB_TEMPLATE, submitted_by
+from .submitted import JOB_TEMPLATE, identity, submitted_by
 from .support_bundle_kit import is_bundle_file, restore_nulls
 from .timestamps import NewestTimestamp
 from .unknown_fields import UnknownFields, shape_of, unknown_fields, with_misspelling_hint
@@ -129,6 +130,7 @@ class Objects:
         self.skipped: list[str] = []
         self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}  # (kind, key) -> file, place, object
         self._generated: Counter[tuple[str, str]] = Counter()  # (kind, generateName) -> names so far
+        self.name_patterns: dict[tuple[str, str], NamePattern] = {}
         self._admitted: tuple[Pod, ...] = ()
         self._table = KindTable()
         # Objects of unknown kinds that have containers, by kind and version, in case a WorkloadKind follows.
@@ -325,10 +327,11 @@ class Objects:
             return False
         raw = self._named(row.kind, raw)
         try:
-            children = submitted_by(raw, row, self._job_templates)
+            children = submitted_by(raw, row, self._job_templates, self.name_patterns.get(identity(raw)))
         except PathError as error:
             raise InputError(file, f"{row.kind} in {place}", *error.args) from None
-        for child in children:
+        for child, pattern in children:
+            self.name_patterns[identity(child)] = pattern
             self.add(file, child, place)
         if children:
             self._submitters.append(f"{row.kind} {value_at(raw, 'metadata.name')}")
@@ -400,7 +403,10 @@ class Objects:
             return raw
         number = self._generated[kind, base]
         self._generated[kind, base] += 1
-        return {**raw, "metadata": {**meta, "name": generated_name(base, number)}}
+        raw = {**raw, "metadata": {**meta, "name": generated_name(base, number)}}
+        _, key = identity(raw)
+        self.name_patterns[kind, key] = NamePattern(kind, key, generated_name_expression(base))
+        return raw
 
     def include(self, file: str, item: AnyObject, place: str = "") -> None:
         """Add an object without validation or duplicate checks."""

@@ -11,7 +11,9 @@ from typing import Any, Final
 
 from ...models.errors import InputError
 from ...models.kubernetes.field_paths import PathError, entries_at, map_at, value_at
+from ...models.kubernetes.meta import generated_name_expression
 from ...models.kubernetes.workload_kinds import WorkloadKindSpec
+from ...models.name_patterns import NamePattern
 from .documents import read_documents
 
 Raw = dict[str, Any]
@@ -20,31 +22,51 @@ _MAX_DEPTH: Final = 16
 _MAX_STEPS: Final = 10_000
 _POD_FIELDS: Final = ("nodeSelector", "affinity", "tolerations", "schedulerName", "priorityClassName")
 _VARIABLE: Final = re.compile(r"\{\{\s*([^{}\s]*)\s*\}\}")
+_UNKNOWN: Final = "UNKNOWN"
+"""Stands for a variable in a name, which cannot have capitals."""
 
 
-def submitted_by(raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Raw]) -> list[Raw]:
+def submitted_by(
+    raw: Raw, row: WorkloadKindSpec, job_templates: Mapping[str, Raw], own: NamePattern | None
+) -> list[tuple[Raw, NamePattern]]:
     """Return the raw objects of the next run, or none if they are unknown; raise PathError.
 
     `row.submits` selects the rule: Argo's steps, Volcano's flows, or else a CronJob's Job template.
-    `job_templates` are Volcano's JobTemplates by `namespace/name`.
+    `job_templates` are Volcano's JobTemplates by `namespace/name`. Each object comes with the pattern of the
+    real one that will own its pods; `own` is the submitter's, if its name is made up too.
     """
     name = value_at(raw, "metadata.name")
+    own = own or NamePattern(*identity(raw), re.escape(str(name)))
+
+    def submitted(child: Raw, suffix: object, expression: str | None) -> tuple[Raw, NamePattern]:
+        child = _named(child, f"{name}-{suffix}", raw)
+        return child, own if expression is None else NamePattern(*identity(child), expression)
+
     if row.submits == "argo-steps":
         workflow = _Workflow(raw)
         arguments = _parameters(raw, "spec.arguments.parameters", prefix="inputs.parameters")
         children = list(enumerate(workflow.first_objects(value_at(raw, "spec.entrypoint"), arguments), 1))
-        return [_named(child, f"{name}-{number}", raw) for number, child in children]
+        return [submitted(child, number, expression) for number, (child, expression) in children]
     if row.submits == "volcano-flows":
         flows = _values_at(raw, row.submits_from)
         names = [value_at(flow, "name") for flow in flows if not value_at(flow, "dependsOn.targets")]
         namespace = value_at(raw, "metadata.namespace") or "default"
         specs = {flow: value_at(job_templates.get(f"{namespace}/{flow}"), "spec") for flow in map(str, names)}
         head = {"apiVersion": "batch.volcano.sh/v1alpha1", "kind": "Job"}
-        jobs = [_named(head | {"spec": spec}, f"{name}-{flow}", raw) for flow, spec in specs.items()]
+        jobs = [
+            submitted(head | {"spec": spec}, flow, f"{own.expression}-{re.escape(flow)}")
+            for flow, spec in specs.items()
+        ]
         return jobs if all(specs.values()) else []
     template = map_at(raw, row.submits_from)
     head = {"apiVersion": raw["apiVersion"], "kind": "Job"}
-    return [_named(head | template, f"{name}-next", raw)] if template.get("spec") else []
+    return [submitted(head | template, "next", None)] if template.get("spec") else []
+
+
+def identity(raw: Raw) -> tuple[str, str]:
+    """Return the kind and key of a namespaced object."""
+    namespace = value_at(raw, "metadata.namespace") or "default"
+    return str(raw.get("kind")), f"{namespace}/{value_at(raw, 'metadata.name')}"
 
 
 def _values_at(raw: Any, path: str = "") -> list[Any]:
@@ -91,8 +113,13 @@ class _Workflow:
         self._templates = {str(value_at(item, "name")): item for item in _values_at(raw, "spec.templates")}
         self._globals = _parameters(raw, "spec.arguments.parameters", prefix="workflow.parameters")
 
-    def first_objects(self, name: object, arguments: Mapping[str, str], depth: int = 0) -> Iterator[Raw]:
-        """Yield the pods and objects that a template starts at once, without waiting for another step."""
+    def first_objects(
+        self, name: object, arguments: Mapping[str, str], depth: int = 0
+    ) -> Iterator[tuple[Raw, str | None]]:
+        """Yield the pods and objects that a template starts at once, without waiting for another step.
+
+        Each has a regular expression for its name, or None if it is a pod of the workflow itself.
+        """
         self._steps += 1
         if depth > _MAX_DEPTH or self._steps > _MAX_STEPS:
             limits = f"{_MAX_STEPS} steps and {_MAX_DEPTH} levels"
@@ -112,9 +139,12 @@ class _Workflow:
         if value_at(template, "container|script"):
             pod = self._pod(template)
             if "{{" not in str(pod):  # otherwise it has a variable that is known only at run time
-                yield pod
+                yield pod, None
         elif value_at(template, "resource.action") in ("create", "apply"):
-            yield from _manifest(str(value_at(template, "resource.manifest")))
+            text = str(value_at(template, "resource.manifest"))
+            marked = _manifest(text, _UNKNOWN)
+            for item in _manifest(text, "x"):
+                yield item, _name_expression(next(marked, item))
 
     def _pod(self, template: Raw) -> Raw:
         settings = {key: value for key, value in map_at(self._raw, "spec").items() if key != "templates"}
@@ -152,10 +182,17 @@ def _integer(value: object) -> int | None:
     return int(str(value)) if re.fullmatch(r"[-+]?\d{1,18}", str(value)) else None
 
 
-def _manifest(text: str) -> Iterator[Raw]:
-    """Yield the objects in a step's inline manifest, with `x` for each unresolved variable."""
+def _name_expression(raw: Raw) -> str:
+    """Return a regular expression for the name that a manifest gets."""
+    name, base = (str(value_at(raw, f"metadata.{field}") or "") for field in ("name", "generateName"))
+    expression = re.escape(name) if name else generated_name_expression(base)
+    return re.sub(f"{_UNKNOWN}(.*{_UNKNOWN})?", ".*", expression)  # one wildcard cannot backtrack for long
+
+
+def _manifest(text: str, placeholder: str) -> Iterator[Raw]:
+    """Yield the objects in a step's inline manifest, with a placeholder for each unresolved variable."""
     try:
-        documents = list(read_documents("manifest", _VARIABLE.sub("x", text).encode()))
+        documents = list(read_documents("manifest", _VARIABLE.sub(placeholder, text).encode()))
     except InputError:
         return
     yield from (

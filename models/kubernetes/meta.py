@@ -1,5 +1,6 @@
 """Object metadata, conditions and the base class of all top-level kinds."""
 
+import re
 from functools import cached_property
 from typing import Annotated, ClassVar
 
@@ -23,6 +24,11 @@ def generated_name(base: str, number: int) -> str:
         number, digit = divmod(number, len(_SUFFIX_LETTERS))
         suffix = _SUFFIX_LETTERS[digit] + suffix
     return base[:_MAX_BASE_LENGTH] + suffix
+
+
+def generated_name_expression(base: str) -> str:
+    """Return a regular expression for the names that the API server makes from a `generateName`."""
+    return f"{re.escape(base[:_MAX_BASE_LENGTH])}[a-z0-9]{{{_SUFFIX_LENGTH}}}"
 
 
 class OwnerReference(KubeModel):

@@ -1,5 +1,7 @@
 """A later dump is scored although its controllers chose other names than kubestow."""
 
+import json
+
 import pytest
 from support.builders.ecosystem import (
     KUEUE,
@@ -59,6 +61,16 @@ CONTROLLERS = {
         "batch.volcano.sh/v1alpha1 Job acme",
         {},
     ),
+    "Volcano CronJob": (
+        obj(
+            "batch.volcano.sh/v1alpha1",
+            "CronJob",
+            "acme",
+            jobTemplate={"spec": {"tasks": [{"replicas": 1, "template": template()}]}},
+        ),
+        "batch.volcano.sh/v1alpha1 Job acme-29000000",
+        {},
+    ),
     "JobSet": (job_set(replicated_job("w")), "batch/v1 Job acme-w-0", {JOBSET + "jobset-name": "acme"}),
     "LeaderWorkerSet": (leader_set(1), "apps/v1 StatefulSet acme", {LWS + "name": "acme"}),
     "Workflow": (
@@ -82,6 +94,72 @@ def test_pod_with_a_generated_name_is_matched_through_its_owner(kind, with_owner
     later = [real_pod("acme-x7k2p", "a2x", owner, labels), real_pod("other", "a1x", "batch/v1 Job other")]
     stored = item | {"metadata": item["metadata"] | {"uid": "1", "creationTimestamp": "2026-01-01T00:00:00Z"}}
     assert list(scored([item], [*later, *[stored] * with_owner]).placed().values()) == ["a2x"]
+
+
+def generated(item):
+    return item | {"metadata": item["metadata"] | {"name": None, "generateName": "acme-"}}
+
+
+def renamed(value):
+    return json.loads(json.dumps(value).replace("acme", "acme-q4w8z"))
+
+
+def workflow(*templates):
+    steps = [{"name": str(k), "template": str(k)} for k in range(len(templates))]
+    named = [{"name": "all", "steps": [steps]}, *(t | {"name": str(k)} for k, t in enumerate(templates))]
+    return obj("argoproj.io/v1alpha1", "Workflow", "acme", entrypoint="all", templates=named)
+
+
+@pytest.mark.parametrize("with_owner", [False, True])
+@pytest.mark.parametrize("kind", CONTROLLERS)
+def test_owner_with_a_generated_name_is_matched(kind, with_owner):
+    item, owner, labels = renamed(CONTROLLERS[kind])
+    later = [real_pod("x", "a2x", owner, labels), real_pod("other", "a1x", "batch/v1 Job acme-another")]
+    item["metadata"] |= {"uid": "1", "creationTimestamp": "2026-01-01T00:00:00Z"}
+    plan = scored([generated(CONTROLLERS[kind][0])], [*later, *[item] * with_owner])
+    assert list(plan.placed().values()) == ["a2x"]
+
+
+def test_bare_pod_with_a_generated_name_is_matched():
+    pod = obj("v1", "Pod", "acme", **template()["spec"])
+    later = [
+        real_pod("acme-bcdfg", "a1x"),
+        obj("v1", "Pod", "acme-q4w8z", **template(nodeName="a2x")["spec"]),
+    ]
+    assert list(scored([generated(pod)], later).placed().values()) == ["a2x"]
+
+
+def test_owners_with_one_prefix_are_told_apart_by_their_pods():
+    places = [("zzzzz", "a1x"), ("ccccc", "a2x"), ("ccccc", "a2x")]
+    later = [real_pod(f"p{k}", node, f"batch/v1 Job acme-{name}") for k, (name, node) in enumerate(places)]
+    assert len(scored([generated(job(1, {})), generated(job(2, {}))], later).placed()) == 3
+
+
+def test_queued_job_with_a_generated_name_is_matched():
+    later = [real_pod("x", "a2x", "batch/v1 Job acme-q4w8z")]
+    assert list(scored([*queue(), generated(job(1, {}))], later).placed().values()) == ["a2x"]
+
+
+@pytest.mark.parametrize(
+    "metadata", [{"name": "run-q4w8z"}, {"generateName": "run-"}, {"name": "run-{{workflow.uid}}"}]
+)
+def test_object_that_an_argo_step_submits_is_matched(metadata):
+    manifest = obj("batch/v1", "Job", "", template=template()) | {"metadata": metadata}
+    step = {"resource": {"action": "create", "manifest": json.dumps(manifest)}}
+    executor = real_pod("x", "a1x", "argoproj.io/v1alpha1 Workflow acme-x7k2p")
+    later = [executor, real_pod("y", "a2x", "batch/v1 Job run-q4w8z")]
+    assert list(scored([generated(workflow(step))], later).placed().values()) == ["a2x"]
+
+
+def test_argo_steps_are_told_apart_despite_their_sidecars():
+    def container(name, cpu):
+        return {"name": name, "image": "a", "resources": {"requests": {"cpu": cpu}}}
+
+    later = [real_pod(node, node, CONTROLLERS["Workflow"][1]) for node in ("a1x", "a2x")]
+    for pod, cpu in zip(later, ("1", "500m"), strict=True):
+        pod["spec"]["containers"] = [container("wait", "100m"), container("main", cpu)]
+    steps = workflow(*({"container": container("main", cpu)} for cpu in ("500m", "1")))
+    assert scored([steps], later).placed() == {"default/acme-1": "a2x", "default/acme-2": "a1x"}
 
 
 def test_pods_are_matched_within_their_pod_set():
