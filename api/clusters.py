@@ -69,6 +69,7 @@ class Cluster(Shown):
         from ..framework.rules.hierarchy import overlooked_parents
         from ..instances.notes.capacity_names import capacity_name_notes
         from ..instances.notes.missing_kinds import missing_kinds
+        from ..instances.notes.patch_releases import patch_notes
         from ..instances.notes.unmodelled import gap_notes, ignored_kinds, unmodelled
 
         snapshot = self.snapshot
@@ -81,6 +82,7 @@ class Cluster(Shown):
             *missing_kinds(snapshot),
             *capacity_name_notes(snapshot),
             *overlooked_parents(snapshot),
+            *patch_notes(snapshot),
             *detected,
         )
 
