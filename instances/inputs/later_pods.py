@@ -61,8 +61,8 @@ def later_pods(before: Snapshot, after: Snapshot) -> dict[str, Pod]:
     owner_by_name |= {("Pod", pod.key): owner for owner, pods in made_up.items() for pod in pods}
     new = defaultdict(list)
     for pod in unmatched.values():
-        if name := next((each for each in later.of(pod) if each in owner_by_name), None):
-            new[owner_by_name[name]].append(pod)
+        if known_name := next((each for each in later.of(pod) if each in owner_by_name), None):
+            new[owner_by_name[known_name]].append(pod)
     domains = _Domains(before)
     for owner, pods in new.items():
         matched |= _pairs(sorted(made_up[owner], key=_subgroup_order), domains.ordered(pods, made_up[owner]))

@@ -42,6 +42,7 @@ def test_comparison_names_the_counter_leak_only_if_greedy_met_it(release, roots,
     ).to_dict()
     assert len(result["greedy"]["bindings"]) == n_placed
     assert ("fixed in 1.36.3" in str(result.get("notes"))) == (n_placed == 0)
+    assert ("since 1.36.3" in str(result.get("notes"))) == (release == "1.36")
 
 
 @pytest.mark.parametrize(
