@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..models.snapshot import Snapshot
 from ..planners.policies import round_view
-from ..planners.policies.round_view import JobView, NodeView, PodView
+from ..planners.policies.views import JobView, NodeView, PodView
 
 if TYPE_CHECKING:
     from .clusters import Instance
@@ -21,16 +21,6 @@ class RoundView(round_view.RoundView):
     ----------
     instance : Cluster, Snapshot, str or Path
         It is not changed.
-
-    Attributes
-    ----------
-    nodes : tuple of NodeView
-        In input order.
-    pending : tuple of PodView
-        The pods to schedule, highest priority first, then oldest first.
-    queue : tuple of PodView
-        The same pods in greedy's order. It differs only in a simulation, in which each failed attempt moves
-        a pod behind the others of its priority, and behind all others while it backs off.
     """
 
     def __init__(self, instance: Instance) -> None:

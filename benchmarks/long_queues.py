@@ -51,14 +51,19 @@ def _timed_run(scenario: Scenario, scheduler: Any = "greedy") -> tuple[dict[str,
     return run, time.process_time() - start
 
 
-def measure_trace(jobs: int, load: float, nodes: int) -> dict[str, Any]:
-    generator, now, rows = random.Random(0), 0.0, []
+def random_trace(jobs: int, load: float, nodes: int, seed: int = 0) -> Scenario:
+    """Return Poisson arrivals of `SHAPES`, with exponential run times."""
+    generator, now, rows = random.Random(seed), 0.0, []
     mean_gpus = sum(size * gpus * weight for (size, gpus), weight in SHAPES.items()) / sum(SHAPES.values())
     rate = load * nodes * NODE_GPUS / (mean_gpus * MEAN_RUN_TIME)
     for size, gpus in generator.choices(list(SHAPES), list(SHAPES.values()), k=jobs):
         now += generator.expovariate(rate)
         rows.append((now, generator.expovariate(1 / MEAN_RUN_TIME), size, gpus))
-    run, cpu_seconds = _timed_run(scenario_of(nodes, rows))
+    return scenario_of(nodes, rows)
+
+
+def measure_trace(jobs: int, load: float, nodes: int) -> dict[str, Any]:
+    run, cpu_seconds = _timed_run(random_trace(jobs, load, nodes))
     return {
         "cpu": cpu_seconds,
         "pods": run["pods"]["scheduled"],

@@ -50,17 +50,15 @@ class GroupIndex(NamedTuple):
     pdb_tracker: PdbTracker
 
 
-def live_index(
-    world: World, disruptions: Disruptions, name: UnitName, items: Mapping[str, QueuedPod]
-) -> GroupIndex | None:
-    """Return the live index with the group of some popped members; None if it cannot serve them."""
+def live_group(world: World, name: UnitName, items: Collection[str]) -> Group | None:
+    """Return the group of some members in the live index; None if that cannot serve them."""
     index, stored = world.index, world.objects.get(PodGroup, name.key)
     if ACTIVE or index.has_groups or not isinstance(name, GroupName) or stored is None or parent_of(stored):
         return None
     if world.objects.count_members(name) != len(items):
         return None
     pods = [world.pod(key) for key in items]
-    if not all(pod is not None and _is_plain(pod) and not index.shapes.may_fall_back(pod) for pod in pods):
+    if not all(pod is not None and is_plain(pod) and not index.shapes.may_fall_back(pod) for pod in pods):
         return None
     cluster, state = index.current()
     if index.has_groups or state.nominated or state.claims is not None or state.volumes is not None:
@@ -72,21 +70,30 @@ def live_index(
     view.pending, view.gated = tuple(info.index for info in sorted(infos, key=queue_key)), ()
     view.pods_with_rare_fields = infos
     [group] = groups(view)
-    variant = variant_for(cluster, group.pending[0])
-    if group.running or group.waiting_reason is not None or not variant.applies(group):
+    is_ready = not group.running and group.waiting_reason is None
+    return group if is_ready and variant_for(cluster, group.pending[0]).applies(group) else None
+
+
+def live_index(
+    world: World, disruptions: Disruptions, name: UnitName, items: Mapping[str, QueuedPod]
+) -> GroupIndex | None:
+    """Return the live index with the group of some popped members; None if it cannot serve them."""
+    if (group := live_group(world, name, items)) is None:
         return None
-    pdb_tracker = disruptions.pdb_tracker(cluster)
-    if infos[0].priority > lowest_running_priority(cluster, state):
+    cluster, state = world.index.current()
+    variant, pdb_tracker = variant_for(cluster, group.pending[0]), disruptions.pdb_tracker(cluster)
+    if cluster.pods[group.members[0]].priority > lowest_running_priority(cluster, state):
         if group.topology_keys:
             return None
         info, everywhere = current_group_info(cluster, state, group), whole_cluster(cluster)
         attempt = try_placement(variant, state.copy(), info, everywhere, pdb_tracker, post_filter=False)
-        if len(attempt.assignment) < len(infos):
+        if len(attempt.assignment) < len(items):
             return None
     return GroupIndex(cluster, state, group, pdb_tracker)
 
 
-def _is_plain(pod: Pod) -> bool:
+def is_plain(pod: Pod) -> bool:
+    """Whether a pod has no queue, claims or volumes, and is not terminating."""
     return not (pod.is_terminating or pod.spec.queueing or pod.spec.resource_claims or pod.spec.volumes)
 
 

@@ -156,6 +156,10 @@ class GroupScheduler:
         """Return the group or tree that a pod is scheduled with; None if it has none or the gate is off."""
         return self._trees.unit_of_pod(pod) if self._world.gates.enabled("GenericWorkload") else None
 
+    def names(self, items: Iterable[QueuedPod]) -> dict[str, UnitName]:
+        """Return the group or tree of each pod that has one, by the pod's key."""
+        return {item.key: name for item in items if (name := self.name(item.pod)) is not None}
+
     def pop_members(self, item: QueuedPod) -> list[QueuedPod]:
         """Pop all ungated members of a popped pod's group or tree; the pod comes first."""
         return [item] if self.name(item.pod) is None else [item, *self._world.queue.pull_group(item)]

@@ -14,7 +14,7 @@ from weakref import WeakValueDictionary
 
 from ..framework.definitions import names
 from ..framework.hints.registry import CUSTOM_HINTS
-from ..framework.queue.repeats import Repeater
+from ..framework.queue.repeats import Attempts, Repeater
 from ..framework.rules.budgets import budgets
 from ..framework.workload.interfaces import CUSTOM_PLACEMENT_PLUGINS
 from ..framework.workload.v1_36.outcome import GroupCycleResult
@@ -49,7 +49,9 @@ class Retries:
     def __init__(self, effects: Effects) -> None:
         self._world = world = effects.world
         self._disruptions = effects.disruptions
-        self._repeater = Repeater(world.queue, self, world.delays.cycle)
+        self._repeater = Repeater(
+            world.queue, Attempts(self._n_repeatable, self.count, self.log), world.delays.cycle
+        )
         # Users' plugins may read any field, so no two pods are equivalent, and counting proves nothing.
         self._is_opaque = bool(world.index.has_custom_plugins or CUSTOM_HINTS or CUSTOM_PLACEMENT_PLUGINS)
         self._hints_read_clock = bool(CUSTOM_HINTS) and world.queue.has_time_hints
@@ -209,6 +211,13 @@ class Retries:
         for item, plugins in zip(attempt.items, rejection.rejectors, strict=True):
             self._world.queue.fail(item, plugins)
         self.remember(unchanged)
+
+    def _n_repeatable(self, rows: Ints) -> int:
+        backlog = self._world.queue.backlog
+        if len(rows) == 1:
+            return self.holds(backlog.verdict(rows.item(0)))
+        changed = [kind for kind, _ in backlog.count_kinds(rows) if not self.holds(kind.verdict)]
+        return backlog.n_before_kinds(rows, changed) if changed else len(rows)
 
     def holds(self, verdict: Verdict) -> bool:
         """Whether a rejection is confirmed in the current state."""

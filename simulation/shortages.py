@@ -19,7 +19,7 @@ from ..framework.plugins.node_resources_fit import resource_demand
 from ..framework.rules.affinity_groups import matching_term_groups
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from ..framework.definitions.arrays import Bools, Ints
     from ..framework.index.cluster import Cluster
@@ -81,7 +81,7 @@ class Shortages:
         info = cluster.pods[i]
         if info.cls not in self._rows:
             self._rows[info.cls] = None
-            if _depends_only_on_resources(cluster, state, i):
+            if depends_only_on_resources(cluster, state, i):
                 self._rows[info.cls] = len(self._demands)
                 amounts = (*(resource_demand(cluster, i) or ()), 1)
                 self._demands = np.vstack((self._demands, amounts))
@@ -99,6 +99,24 @@ class Shortages:
         by_node = self._current(state, None).by_node[demand.row]
         return [int(by_node[nodes].sum()) for nodes in domains]
 
+    def n_fitting_by_node(self, state: State, demand: Demand) -> Ints:
+        """Return how many pods fit on each node; valid until the next query."""
+        by_node: Ints = self._current(state, None).by_node[demand.row]
+        return by_node
+
+    def max_pods(self, state: State, pods: Mapping[int, int]) -> int:
+        """Bound how many of some pods fit together, given their numbers by row.
+
+        For each resource, the smallest requests fill each node, and the sum of the nodes.
+        """
+        rows = list(pods)
+        nodes = self._current(state, None).by_node[rows].any(axis=0)
+        free = np.maximum(free_capacity(state, None)[:, nodes], 0)
+        sums = np.sort(np.repeat(self._demands[rows], list(pods.values()), axis=0), axis=0).cumsum(axis=0).T
+        by_node = [needed.searchsorted(offered, "right") for needed, offered in zip(sums, free, strict=True)]
+        pooled = (sums <= np.minimum(free, sums[:, -1:]).sum(axis=1, dtype=object)[:, None]).all(axis=0)
+        return min(int(np.min(by_node, axis=0).sum()), int(pooled.sum()))
+
     def has_full_node(self, state: State, demand: Demand) -> bool:
         """Whether NodeResourcesFit rejects a node."""
         by_node = self._current(state, None).by_node[demand.row]
@@ -109,12 +127,13 @@ class Shortages:
         if counts is None:
             counts = self._counts[evicts_below] = _Counts(state.cluster.n_nodes)
         if counts.version != state.version or len(counts.totals) < len(self._demands):
-            counts.update(self._demands, self._eligible, _free_capacity(state, evicts_below))
+            counts.update(self._demands, self._eligible, free_capacity(state, evicts_below))
             counts.version = state.version
         return counts
 
 
-def _free_capacity(state: State, evicts_below: int | None) -> Ints:
+def free_capacity(state: State, evicts_below: int | None) -> Ints:
+    """Return the free amounts, int64[R, N], once the pods below a priority are gone."""
     cluster = state.cluster
     free = np.concatenate((cluster.allocatable - state.requested, [cluster.allowed_pods - state.pod_count]))
     if evicts_below is not None:
@@ -135,7 +154,7 @@ def _priorities(cluster: Cluster) -> Ints:
     return np.array([info.priority for info in cluster.pods], dtype=np.int64)
 
 
-def _depends_only_on_resources(cluster: Cluster, state: State, i: int) -> bool:
+def depends_only_on_resources(cluster: Cluster, state: State, i: int) -> bool:
     """Whether NodeResourcesFit is pod i's last filter in every state, and the others read only the nodes."""
     framework, info = framework_for(cluster, i), cluster.pods[i]
     if cluster.dtype is object or state.claims is not None or info.usage != info.request:

@@ -17,6 +17,7 @@ import numpy as np
 from ..definitions import names
 from .clock import SECOND, floor_to_second
 from .metrics import ACTIVE, BACKOFF, BACKOFF_COMPLETE
+from .queued_pod import Unit
 from .unschedulable import traits_of
 
 if TYPE_CHECKING:
@@ -81,6 +82,7 @@ class Backlog:
         self._kind_by_key: dict[Hashable, UnitKind] = {}
         self._unused_numbers: list[int] = []
         self._unused_rows: list[int] = []
+        self._units: dict[int, Unit] = {}
         self._name_of: dict[int, Hashable] = {}
         self._row_by_name: dict[Hashable, int] = {}
 
@@ -94,6 +96,7 @@ class Backlog:
         for item in items:
             self._transitions.unschedulable.remove(item.key)
         kind.rows[row] = None
+        self._units[row] = Unit(items, verdict)
         kind.n_waiting += 1
         self.items[row], self._name_of[row], self._row_by_name[name] = items, name, row
         self.kind[row], self.size[row], self.priority[row] = kind.number, len(items), first.priority
@@ -154,7 +157,7 @@ class Backlog:
 
     def _restore(self, row: int, place: str) -> None:
         items, kind = self.items.pop(row), self.kinds[self.kind.item(row)]
-        del self._row_by_name[self._name_of.pop(row)], kind.rows[row]
+        del self._row_by_name[self._name_of.pop(row)], kind.rows[row], self._units[row]
         self._unused_rows.append(row)
         kind.n_waiting -= place == "waiting"
         if not kind.rows:
@@ -253,6 +256,16 @@ class Backlog:
         """Return the verdict of a row."""
         return self.kinds[self.kind.item(row)].verdict
 
+    def merged(self, place: str, others: Sequence[QueuedPod]) -> list[Unit]:
+        """Return the units of a place and its other pods, which are given in order, in the place's order."""
+        rows: Ints = getattr(self, place)
+        units = [self._units[row] for row in rows.tolist()]
+        if not units:
+            return [Unit((item,)) for item in others]
+        for k, item in enumerate(others):
+            units.insert(k + self.n_before_pod(place, rows, item), Unit((item,)))
+        return units
+
     def n_pods(self, rows: Ints) -> int:
         """Return the number of pods in some rows."""
         return int(self.size[rows].sum())
@@ -278,6 +291,8 @@ class Backlog:
 
     def n_before_pod(self, place: str, rows: Ints, item: QueuedPod) -> int:
         """Return how many of the first `rows` of a place are popped before a pod of the same place."""
+        if place == "waiting":
+            return int(self.sequence[rows].searchsorted(item.sequence))
         priorities = self.priority[rows]
         is_first = (priorities > item.priority) | (
             (priorities == item.priority) & (self.sequence[rows] < item.sequence)

@@ -3,8 +3,9 @@
 Source: kube-scheduler 1.34.1 framework/types.go (QueuedPodInfo).
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from ...models.kubernetes.pod import Pod
 from ..events.changes import identity
@@ -111,3 +112,10 @@ class QueuedPod:
     def rank(self) -> tuple[int, int, int]:
         """The queue's sort key: descending priority, then the time at which it was last queued."""
         return (-self.pod.priority, self.timestamp, self.sequence)
+
+
+class Unit(NamedTuple):
+    """A pod or the members of a group, with their verdict if they are in the backlog."""
+
+    items: Sequence[QueuedPod]
+    verdict: Verdict | None = None

@@ -7,7 +7,7 @@ again. Such periods are counted, and not run.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import numpy as np
 
@@ -17,6 +17,7 @@ from .scheduling_queue import FLUSH_EVERY
 
 if TYPE_CHECKING:
     from collections import Counter
+    from collections.abc import Callable
 
     from ..definitions.arrays import Ints
     from .queued_pod import Verdict
@@ -25,17 +26,22 @@ if TYPE_CHECKING:
 Key = TypeVar("Key")
 
 
-class Attempts(Protocol):
-    """The scheduler whose attempts are repeated."""
+class Attempts(NamedTuple):
+    """The functions of the scheduler whose attempts are repeated.
 
-    def holds(self, verdict: Verdict) -> bool:
-        """Whether an attempt would certainly have this outcome now."""
+    Attributes
+    ----------
+    n_repeatable : callable
+        How many leading rows of the backlog would certainly fail as they did before.
+    count_repeats : callable
+        Receives a verdict and its number of repeats.
+    log : callable
+        Receives rows, the ends of their next attempts, and the number and length of the periods with them.
+    """
 
-    def count(self, verdict: Verdict, n_attempts: int) -> None:
-        """Count repeats."""
-
-    def log(self, rows: Ints, ends: Ints, n_periods: int, period: int) -> None:
-        """Log the next attempt of some rows of the backlog, or those in several periods."""
+    n_repeatable: Callable[[Ints], int]
+    count_repeats: Callable[[Verdict, int], None] = lambda *_: None
+    log: Callable[[Ints, Ints, int, int], None] = lambda *_: None
 
 
 class Repeater:
@@ -71,7 +77,7 @@ class Repeater:
         queue = self._queue
         while True:
             if queue.can_pop:
-                has_failed, row = self._fail_next_units(until)
+                has_failed, row = self.fail_next_units(until)
                 if not has_failed:
                     return row
                 continue
@@ -84,13 +90,13 @@ class Repeater:
         for _ in work_until(self._queue, time):
             pass
 
-    def _fail_next_units(self, until: int) -> tuple[bool, int | None]:
+    def fail_next_units(self, until: int) -> tuple[bool, int | None]:
         """Fail the first units of the queue that is popped; return whether any, and else the next row."""
         queue, backlog, cycle, now = self._queue, self._backlog, self._cycle, self._queue.clock.now
         place, rows, other = queue.next_place()
         if not len(rows) or (other is not None and not backlog.n_before_pod(place, rows[:1], other)):
             return False, None
-        if not self._attempts.holds(backlog.verdict(rows.item(0))):
+        if not self._attempts.n_repeatable(rows[:1]):
             return False, None
         # A flush or a time event affects a pod in flight, unlike a tick.
         until = min(until, (now // FLUSH_EVERY + 1) * FLUSH_EVERY)
@@ -101,15 +107,13 @@ class Repeater:
             rows = rows[: min((until - 1 - now) // cycle, -((now - tick) // cycle))]
         if other is not None:
             rows = rows[: backlog.n_before_pod(place, rows, other)]
-        kinds = list(backlog.count_kinds(rows))
-        if changed := [kind for kind, _ in kinds if not self._attempts.holds(kind.verdict)]:
-            rows = rows[: backlog.n_before_kinds(rows, changed)]
-            kinds = list(backlog.count_kinds(rows))
+        if len(rows) > 1:
+            rows = rows[: self._attempts.n_repeatable(rows)]
         ends = np.arange(1, len(rows) + 1) * cycle + now
         self._attempts.log(rows, ends, 1, 0)
-        for kind, n_units in kinds:
+        for kind, n_units in backlog.count_kinds(rows):
             kind.n_waiting += n_units
-            self._attempts.count(kind.verdict, n_units)
+            self._attempts.count_repeats(kind.verdict, n_units)
         n_pods = backlog.fail_first(place, rows, ends, queue.sequence)
         queue.sequence += n_pods
         queue.cycle += n_pods
@@ -140,7 +144,7 @@ class Repeater:
         n_periods = max(0, (until - start) // period - 1)
         self._attempts.log(rows, backlog.timestamp[rows] + period, n_periods, period)
         for kind, n_units in backlog.count_kinds(rows):
-            self._attempts.count(kind.verdict, n_units * n_periods)
+            self._attempts.count_repeats(kind.verdict, n_units * n_periods)
         _repeat_growth(counts.incoming, incoming, n_periods)
         _repeat_growth(counts.hints, hints, n_periods)
         counts.evaluations += n_periods * (counts.evaluations - evaluations)

@@ -41,7 +41,7 @@ from .in_flight import InFlight
 from .metrics import ACTIVE, UNSCHEDULABLE, QueueCounts
 from .nominator import Nominator
 from .pre_enqueue import PreEnqueue
-from .queued_pod import QueuedPod, Verdict
+from .queued_pod import QueuedPod, Unit, Verdict
 from .requeue import HintEvaluator, Strategy
 from .transitions import Transitions
 from .unschedulable import UnschedulablePods
@@ -528,6 +528,15 @@ class SchedulingQueue:
         """The pods that wait for an event, gated ones included."""
         self.release_all()
         return self._transitions.unschedulable.pods()
+
+    def units(self) -> tuple[list[Unit], list[Unit]]:
+        """Return the units that can be popped, and the rest. Pods outside the backlog stand alone."""
+        queues, merged = self._transitions, self.backlog.merged
+        active = merged("active", queues.active.pods())
+        rejected = merged("backing_off", queues.backoff.rejected.pods())
+        waiting = [Unit((item,)) for item in queues.backoff.errors.pods()]
+        waiting += merged("waiting", sorted(queues.unschedulable.pods(), key=lambda item: item.sequence))
+        return (active + rejected, waiting) if self._pop_early else (active, rejected + waiting)
 
     def waiting_pods(self) -> Iterator[Pod]:
         """Yield the pods that are not in flight, in no particular order."""

@@ -123,10 +123,17 @@ def _diagnose_with_cache_key(cluster: "Cluster", state: "State", i: int) -> "tup
     # Errors and PreFilter rejections name the pod's claims, so only pods of its class can share them.
     mentions_claims = result.pre_filter is not None or bool(result.error())
     cache_key = cluster.pods[i].cls if mentions_claims else equivalence_key(cluster, state, i)
-    return cache_key, _diagnosis_of(framework, state, i, result)
+    return cache_key, _diagnosis_of(framework, state, i, result, _pdbs_after_evictions(cluster, state))
 
 
-def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "FilterResult") -> Diagnosis:
+def diagnose_alone(framework: "Framework", state: "State", i: int, pdb_tracker: PdbTracker) -> Diagnosis:
+    """Return why a pod of the active queue is not placed, whatever its group."""
+    return _diagnosis_of(framework, state, i, framework.filter_all(state, i, nominated=True), pdb_tracker)
+
+
+def _diagnosis_of(
+    framework: "Framework", state: "State", i: int, result: "FilterResult", pdb_tracker: PdbTracker
+) -> Diagnosis:
     """Turn pod i's filter results into its diagnosis, running preemption if no node passes."""
     cluster = framework.cluster
     rejection = result.pre_filter
@@ -141,10 +148,10 @@ def _diagnosis_of(framework: "Framework", state: "State", i: int, result: "Filte
         return Diagnosis(f"{len(result.feasible)}{text.removeprefix('0')}", blocked_by)
     if result.error() or i in state.nominated:
         # A whole cycle builds the error message, and tries the nominated node first.
-        cycle = schedule_one(framework, state, i, _pdbs_after_evictions(cluster, state))
+        cycle = schedule_one(framework, state, i, pdb_tracker)
     else:  # the cycle would only repeat `result`, so go straight to PostFilter
         cycle = Cycle(i, result)
-        run_post_filter(framework, state, cycle, _pdbs_after_evictions(cluster, state))
+        run_post_filter(framework, state, cycle, pdb_tracker)
     return Diagnosis(cycle.message(cluster.n_nodes), blocked_by)
 
 

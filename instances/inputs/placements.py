@@ -15,6 +15,7 @@ from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.kubernetes.kueue import KueueWorkload
 from ...models.lifecycle.owners import is_made_up, owner_key
 from ...models.plan import Plan
+from ...models.round_snapshot import RoundSnapshot
 from ...models.validation.reading import first_error
 from ..gangs.kueue_evictions import is_evicted, statuses
 from ..gangs.kueue_flavors import HOSTNAME
@@ -76,6 +77,15 @@ def returned_placements(snapshot: Snapshot, source: str, result: object) -> Plac
 
 def named_placements(snapshot: Snapshot, source: str, pairs: Iterable[tuple[str, str | None]]) -> Placements:
     """Resolve pairs of pod and node. A running pod without a node is evicted."""
+    pairs = list(pairs)
+    if isinstance(snapshot, RoundSnapshot):  # spare it the copies of its pods
+        known = {
+            k: n
+            for k, n in pairs
+            if k in snapshot.pending_keys and isinstance(n, str) and n in snapshot.node_names
+        }
+        if len(known) == len(pairs):
+            return Placements(source, known)
     pods = {pod.key: pod for pod in snapshot.pods}
     keys_by_name: dict[str, list[str]] = {key: [key] for key in pods}
     for pod in snapshot.pods:

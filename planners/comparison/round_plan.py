@@ -11,12 +11,15 @@ from ...framework.definitions import names
 from ...framework.plugins.base import Scope
 from ...framework.state.moves import Bind, Leave
 from ...framework.state.state import State
+from ...simulation.rejectors import group_rejectors
 from .awaited_victims import awaited_victims
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
     from ...framework.index.group_names import UnitName
+    from ...framework.queue.queued_pod import QueuedPod
+    from ...models.plan import Unschedulable
     from ...solver.plans.outcome import SolvedRound
 
 
@@ -37,10 +40,12 @@ class RoundPlan:
         self._undone = _undone_bindings(solved) if in_turns else {}
         if self._undone and self._depends_on_order:
             self._undone = {}
-        self.unscheduled = {entry.pod: entry for entry in plan.unschedulable if entry.pod not in self._undone}
+        self._pending = {entry.pod: entry for entry in plan.unschedulable if entry.pod not in self._undone}
+        self.unblocked = [entry.pod for entry in plan.unschedulable if not entry.blocked_by]
+        self.allocations = solved.outcome.allocations
         self._targets = self._undone | {binding.pod: binding.node for binding in plan.bindings}
         self._targets |= {nomination.pod: nomination.node for nomination in plan.nominations}
-        self.positions = {key: position for position, key in enumerate(self._targets)}
+        self.placed = {key: position for position, key in enumerate(self._targets)}
         self.claims_to_release = [step.deallocate for step in plan.steps if step.deallocate is not None]
 
     @cached_property
@@ -48,9 +53,21 @@ class RoundPlan:
         """The state before the plan."""
         return State.initial(self.solved.cluster)
 
+    def diagnosis(self, item: QueuedPod) -> Unschedulable | None:
+        """Return why a pod stays pending; None if it does not."""
+        return self._pending.get(item.key)
+
+    def awaited(self, members: Collection[str]) -> Collection[str]:
+        """Return the plugins whose events retry a pending group."""
+        cluster = self.solved.cluster
+        return group_rejectors(cluster, self.initial_state, (cluster.pod_index[key] for key in members))
+
+    def verdict(self, key: str) -> None:
+        """Return None: each pending pod has an attempt of its own."""
+
     def take_targets(self, keys: Collection[str]) -> dict[str, str]:
         """Remove and return the nodes of those pods that are placed, in the plan's order."""
-        placed = sorted((key for key in keys if key in self._targets), key=self.positions.__getitem__)
+        placed = sorted((key for key in keys if key in self._targets), key=self.placed.__getitem__)
         self.is_spent = bool(placed and self._undone)
         return {key: self._targets.pop(key) for key in placed}
 
@@ -80,13 +97,12 @@ class RoundPlan:
         """Return the remaining preemptors that evict a pod's awaited victims, or precede it on its node."""
         if not (awaited := set(self.victims.awaited_by_pod.get(key, ()))):
             return []
-        node, position = self._targets[key], self.positions[key]
+        node, position = self._targets[key], self.placed[key]
         return [
             pod
             for pod, victims in self.victims.preempted_by_pod.items()
             if pod in self._targets
-            if awaited.intersection(victims)
-            or (self._targets[pod] == node and self.positions[pod] < position)
+            if awaited.intersection(victims) or (self._targets[pod] == node and self.placed[pod] < position)
         ]
 
     @cached_property

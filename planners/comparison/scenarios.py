@@ -6,19 +6,16 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ...framework.rules.groups import group_of
 from ...models.conditions import conditions_of, deletion_conditions, general_causes, webhook_conditions
 from ...models.ecosystem.rules import UnmodelledRules, cause_of
-from ...models.errors import KubestowError
 from ...models.inputs.placements import Placements
-from ...models.inputs.scenario import SECOND, Arrivals, Drain, JobTable, Put, Scenario, pod_templates
+from ...models.inputs.scenario import Arrivals, Drain, JobTable, Put, Scenario, pod_templates
 from ...models.kubernetes.custom_workloads import CustomWorkload
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.missing_claims import CLAIMS_NOT_CREATED
 from ...models.lifecycle.operator_budgets import budget_opening_controller
 from ...models.lifecycle.owners import owner_key
-from ...models.notes import Note
 from ...models.plan import Plan
 from ...models.plan_model import VerdictCondition
 from ...models.schedulers import BUILT_IN_SCHEDULERS
@@ -29,9 +26,7 @@ from ...simulation.summary import summary
 from ...solver.deadline import monotonic
 
 if TYPE_CHECKING:
-    from ...simulation.world import World
     from ...solver.options import SolveOptions
-    from ...solver.plans.outcome import SolvedRound
 
 Decide = Callable[[Snapshot], Placements | Plan]
 """A user's scheduler, which decides one round."""
@@ -51,8 +46,8 @@ def _in_rounds(scenario: Scenario, scheduler: str | Decide, options: SolveOption
 
     if scheduler == "optimal":
         return Simulation(scenario, partial(OptimalScheduler, options=options))
-    planner = partial(_own_round, partial(_baseline, scheduler) if isinstance(scheduler, str) else scheduler)
-    return Simulation(scenario, partial(OptimalScheduler, options=options, planner=planner))
+    decide = partial(_baseline, scheduler) if isinstance(scheduler, str) else scheduler
+    return Simulation(scenario, partial(OptimalScheduler, options=options, decide=decide))
 
 
 def _baseline(name: str, snapshot: Snapshot) -> Placements | Plan:
@@ -72,59 +67,6 @@ def simulated_summary(
     start, run = monotonic(), simulation_of(scenario, scheduler, options)
     run.run(progress)
     return summary(run), monotonic() - start
-
-
-def _own_round(
-    decide: Decide, world: World, snapshot: Snapshot, options: SolveOptions
-) -> tuple[SolvedRound, float | None]:
-    """Replay a user's decisions, and return them with their `wake_after`.
-
-    Raise KubestowError, with the virtual time, if they are invalid.
-    """
-    from .given import score_given
-
-    try:
-        decisions = decide(snapshot)
-        solved = score_given(snapshot, decisions, options)
-        is_greedy = isinstance(decisions, Plan) and decisions.scheduler == "greedy"
-        notes = solved.plan.notes
-        if not (solved.outcome.admissible or is_greedy):
-            if isinstance(decisions, Plan) or None not in solved.outcome.victims.values():
-                raise KubestowError(notes[-1])
-            _check_preemption_of_peers(solved, decisions.source, world.scenario)
-            notes = notes[:-1]
-    except KubestowError as error:
-        raise KubestowError(f"{world.scenario.name} at {world.clock.now / SECOND:.12g} s: {error}") from error
-    for note in notes:
-        world.record.note(Note.of(note).uncounted)  # so that it appears once
-    return solved, decisions.wake_after if isinstance(decisions, Placements) else None
-
-
-def _check_preemption_of_peers(solved: SolvedRound, source: str, scenario: Scenario) -> None:
-    """Raise KubestowError unless the victims that lack a preemptor may give way to pods of their priority."""
-    from .awaited_victims import awaited_victims
-
-    cluster = solved.cluster
-
-    def job_of(i: int) -> tuple[bool, str]:
-        group = group_of(cluster, i)
-        return group is None, (group or cluster.pods[i]).key
-
-    displaced = {
-        job_of(victim)
-        for key, victims in awaited_victims(solved).awaited_by_pod.items()
-        for victim in map(cluster.pod_index.__getitem__, victims)
-        if (pod := cluster.pods[cluster.pod_index[key]]).preempts
-        and pod.priority >= cluster.pods[victim].priority
-    }
-    for victim in (victim for victim, preemptor in solved.outcome.victims.items() if preemptor is None):
-        evicted = f"{source}: {cluster.pods[victim].key} is evicted"
-        if job_of(victim) not in displaced:
-            raise KubestowError(f"{evicted} but no preemptor is placed on its node")
-        if not scenario.preempt_equal_priority:
-            raise KubestowError(
-                f"{evicted} for a pod of the same priority; scheduler.preemptEqualPriority: true allows that"
-            )
 
 
 def scenario_conditions(scenario: Scenario) -> tuple[VerdictCondition, ...]:

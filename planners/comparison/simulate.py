@@ -7,32 +7,27 @@ after any failed attempt. A previously nominated pod is bound if its node accept
 planned like any other.
 
 `Turns` decides when a round happens, and applies its plan one pod or group per cycle. With an interval,
-`RoundTimer` decides, and the plan is applied at once. The *world* holds the simulated cluster, queue and
+`PeriodicRounds` does, and the plan is applied at once. The *world* holds the simulated cluster, queue and
 clock, and `Effects` changes it, for example by binding or rejecting a pod.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...models.kubernetes.annotations import QUEUE_POSITION
+from ...framework.definitions.message import NO_NODES
 from ...models.kubernetes.meta import Condition
-from ...models.lifecycle.owners import with_metadata, with_spec, with_status
-from ...models.memory import collect_young
 from ...simulation.groups import GroupScheduler
-from ...simulation.randomness import derived_seed
-from ...simulation.rejectors import CAPACITY_PLUGINS, group_rejectors, possible_rejectors
+from ...simulation.periodic_rounds import PeriodicRounds
+from ...simulation.rejectors import CAPACITY_PLUGINS, possible_rejectors
 from ...simulation.turns import Turns
-from ...solver.api import solve_round
 from ...solver.options import SolveOptions
-from .round_plan import RoundPlan
-from .round_timer import RoundTimer
+from .live_plan import LivePlan
+from .round_planner import RoundPlanner
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -40,13 +35,14 @@ if TYPE_CHECKING:
     from ...framework.cycle.filter_result import FilterResult
     from ...framework.dra.allocation import Allocation
     from ...framework.index.group_names import UnitName
-    from ...framework.queue.queued_pod import QueuedPod
-    from ...models.kubernetes.pod import Pod
+    from ...framework.queue.queued_pod import QueuedPod, Unit, Verdict
+    from ...models.inputs.placements import Placements
+    from ...models.plan import Plan
     from ...models.snapshot import Snapshot
     from ...simulation.effects import Effects
-    from ...simulation.world import World
-    from ...solver.plans.outcome import SolvedRound
+    from ...simulation.round_timer import RoundTimer
     from .awaited_victims import AwaitedVictims
+    from .round_plan import RoundPlan
 
 
 class OptimalScheduler:
@@ -59,8 +55,8 @@ class OptimalScheduler:
         Whether a round is warm-started from the previous one (`solver.warm`).
     options : SolveOptions, optional
         Its work limit and preference apply to each round, and its seed is combined with the scenario's.
-    planner : callable, optional
-        Plans each round in place of the solver, and may name the seconds until its next round.
+    decide : callable, optional
+        A user's scheduler, which decides each round in place of the solver.
     """
 
     def __init__(
@@ -69,63 +65,27 @@ class OptimalScheduler:
         *,
         warm: bool = True,
         options: SolveOptions | None = None,
-        planner: Callable[[World, Snapshot, SolveOptions], tuple[SolvedRound, float | None]] | None = None,
+        decide: Callable[[Snapshot], Placements | Plan] | None = None,
     ) -> None:
-        self._warm = warm
-        self._options = options or SolveOptions()
-        self._planner = planner
+        self._decide = decide
         self._world = effects.world
         self._effects = effects
-        self._groups = GroupScheduler(effects)
-        is_custom = planner is not None
-        self._timer: RoundTimer | Turns = (
-            RoundTimer(self._world, self._round, heeds_all_changes=is_custom)
-            if self._world.delays.optimal_interval
-            else Turns(effects, self._groups, self, plans_all_pods=is_custom)
+        self._groups = groups = GroupScheduler(effects)
+        timer = PeriodicRounds if self._world.delays.optimal_interval else Turns
+        self._timer: RoundTimer = timer(effects, groups, self, plans_all_pods=decide is not None)
+        self._planner = RoundPlanner(
+            effects, groups, options or SolveOptions(), in_turns=timer.in_turns, warm=warm
         )
-        self._plan: RoundPlan  # of the last round
-        self._previous_round: SolvedRound | None = None
-        if planner is None:
+        self._plan: LivePlan | RoundPlan  # of the last round
+        if decide is None:
             self._world.record.proven_rounds = 0
 
     def wake(self) -> None:
         """Schedule a round if it may have a new outcome."""
         self._timer.wake()
 
-    def _round(self) -> None:
-        """Pop all pods from the queue, solve them as one round, and apply the plan."""
-        assert isinstance(self._timer, RoundTimer)
-        woken = self._pop_all()
-        self._timer.activate_others()
-        unbound: list[QueuedPod] = []
-        had_effect = False
-        for item in (*woken, *self._pop_all()):
-            if (end_attempt := self.decide_without_round(item)) is None:
-                unbound.append(item)
-            else:
-                end_attempt()
-                had_effect = True
-        if unbound:
-            self.plan(unbound)
-            had_effect |= self.apply(unbound)
-        unscheduled = (item for item in unbound if item.key in self._plan.unscheduled)
-        self._timer.end_round(unscheduled, had_effect=had_effect)
-
-    def _pop_all(self) -> list[QueuedPod]:
-        """Pop the pods to plan. The members of a group that waits for its victims go back at once."""
-        items: list[QueuedPod] = []
-        preempting: list[QueuedPod] = []
-        while (popped := self._world.queue.pop()) is not None:
-            if self._groups.awaits_victims(popped.item.pod):
-                preempting.append(popped.item)
-            else:
-                items += self._groups.pop_members(popped.item)
-        for item in preempting:
-            self._await_victims(item)
-        return items
-
     def _await_victims(self, item: QueuedPod) -> None:
-        plugins = self._filter(item).plugins if self._is_pending(item) else ()
+        plugins = self._filter(item).plugins
         reason = "preemption for its group is in progress"
         self._effects.reject(
             item, plugins, reason, keeps_nomination=True, error=False, awaited=CAPACITY_PLUGINS
@@ -178,85 +138,19 @@ class OptimalScheduler:
         else:
             self._effects.bind(item, node, allocations)
 
-    def plan(self, items: Sequence[QueuedPod]) -> tuple[Collection[str], Collection[str]]:
-        """Plan a round; return the pods that are placed, and those that any change may help."""
-        self._world.record.rounds += 1
-        self._plan = RoundPlan(
-            self._solve(items),
-            self._groups_of({item.key: item for item in items}),
-            in_turns=isinstance(self._timer, Turns),
-        )
-        plan = self._plan.solved.plan
-        self._world.record.write(
-            "Round",
-            pods=len(items),
-            status=plan.status,
-            bindings=len(plan.bindings),
-            nominations=len(plan.nominations),
-            evictions=len(plan.evictions),
-        )
-        held = [entry.pod for entry in plan.unschedulable if self._planner or not entry.blocked_by]
-        return self._plan.positions, held
-
-    @property
-    def is_plan_spent(self) -> bool:
-        """Whether the rest of the plan cannot follow the part that is applied."""
-        return self._plan.is_spent
-
-    def prerequisites(self, items: Sequence[QueuedPod]) -> Collection[str]:
-        """Return the pods that the plan must bind no later than these."""
-        return self._plan.prerequisites([item.key for item in items])
-
-    def _in_queue_order(self, snapshot: Snapshot, items: Sequence[QueuedPod]) -> Snapshot:
-        """Annotate the pending pods with their turns, and set the time to the end of the first."""
-        turns: dict[UnitName | str, int] = {}
-        for item in items:
-            turns.setdefault(self._groups.name(item.pod) or item.key, len(turns))
-
-        def annotated(pod: Pod) -> Pod:
-            turn = turns.get(self._groups.name(pod) or pod.key, len(turns))
-            return with_metadata(pod, annotations={**pod.metadata.annotations, QUEUE_POSITION: str(turn)})
-
-        pods = tuple(pod if pod.spec.node_name else annotated(pod) for pod in snapshot.pods)
-        cycle = timedelta(microseconds=self._world.delays.cycle // 1000)
-        return replace(snapshot, pods=pods, now=snapshot.now + cycle)
-
-    def _solve(self, items: Sequence[QueuedPod]) -> SolvedRound:
-        """Plan the pods of the round.
-
-        Other pending pods are omitted, except nominated ones, which reserve their capacity as running pods.
-        """
-        world = self._world
-        round_keys = {item.key for item in items}
-        pods: list[Pod] = []
-        base = self._groups.snapshot()
-        for pod in base.pods:
-            if pod.spec.node_name:
-                pods.append(pod)
-            elif pod.key in round_keys:
-                pods.append(with_status(pod, nominated_node_name=None))
-            elif pod.status.nominated_node_name and not pod.is_terminating:
-                pods.append(with_spec(pod, node_name=pod.status.nominated_node_name))
-            elif pod.spec.scheduling_gates and self._groups.name(pod) is not None:
-                pods.append(pod)  # A gated pod still counts as a member of its group.
-        snapshot = replace(base, pods=tuple(pods))
-        if isinstance(self._timer, Turns):
-            snapshot = self._in_queue_order(snapshot, items)
-        seed = derived_seed(world.scenario.seed, "search", self._options.seed)
-        options = replace(self._options, time_limit=world.delays.time_limit_seconds, workers=1, seed=seed)
-        if self._planner is not None:
-            solved, wake_after = self._planner(world, snapshot, options)
-            self._timer.set_alarm(wake_after)
+    def plan(self, units: Sequence[Unit]) -> LivePlan | RoundPlan:
+        """Plan a round."""
+        if self._decide is None:
+            self._plan = self._planner.optimal(units)
         else:
-            solved = solve_round(snapshot, options, after=self._previous_round)
-            self._previous_round = solved if self._warm else None
-        if world.record.rounds % _ROUNDS_PER_COLLECTION == 0:
-            collect_young()
-        if solved.plan.stats.interrupted:
-            raise KeyboardInterrupt  # it ends the run, not this round alone
-        if world.record.proven_rounds is not None:
-            world.record.proven_rounds += solved.plan.status == "OPTIMAL"
-        return solved
+            self._plan, wake_after = self._planner.given(units, self._decide)
+            self._timer.set_alarm(wake_after)
+        return self._plan
+
+    def count(self, verdict: Verdict, n_attempts: int) -> None:
+        """Count the attempts that the queue has ended with a verdict of the plan."""
+        assert isinstance(self._plan, LivePlan)
+        self._plan.count(verdict, n_attempts)
 
     def apply(self, popped: Sequence[QueuedPod]) -> bool:
         """Apply the plan to some pods, and return whether that has any effect.
@@ -269,7 +163,7 @@ class OptimalScheduler:
                 items[item.key] = item
             else:
                 self._world.queue.done(item)
-        groups, plan_victims = self._groups_of(items), self._plan.victims
+        groups, plan_victims = self._groups.names(items.values()), self._plan.victims
         targets = self._plan.take_targets(items)
         delayed_groups = self._preempt_for_groups(targets, plan_victims, items, groups)
         # The members of delayed groups are nominated by now, so the next steps skip them.
@@ -321,7 +215,7 @@ class OptimalScheduler:
         """Release the ResourceClaims that the plan deallocates, then bind some pods."""
         while self._plan.claims_to_release:
             self._effects.claims.deallocate(self._plan.claims_to_release.pop(0))
-        allocations = self._plan.solved.outcome.allocations
+        allocations = self._plan.allocations
         for key, node in bindings.items():
             claims = (claim.key for claim in self._effects.claims.of(items[key].pod))
             self._bind(
@@ -330,21 +224,20 @@ class OptimalScheduler:
 
     def _reject_unscheduled(self, items: Mapping[str, QueuedPod], groups: Mapping[str, UnitName]) -> None:
         """Return the pods that the plan leaves unscheduled to the queue."""
-        cluster = self._plan.solved.cluster
-        unscheduled = {key: entry for key in items if (entry := self._plan.unscheduled.get(key)) is not None}
-        members: dict[UnitName, list[int]] = {}
+        unscheduled = {key: entry for key, item in items.items() if (entry := self._plan.diagnosis(item))}
+        members: dict[UnitName, list[str]] = {}
         for key in unscheduled.keys() & groups.keys():
-            members.setdefault(groups[key], []).append(cluster.pod_index[key])
-        awaited = {
-            name: group_rejectors(cluster, self._plan.initial_state, pods) for name, pods in members.items()
-        }
+            members.setdefault(groups[key], []).append(key)
+        awaited = {name: self._plan.awaited(keys) for name, keys in members.items()}
         for key, item in items.items():
             if (entry := unscheduled.get(key)) is not None:
                 rejectors = [plugin for plugin in entry.blocked_by if plugin not in _GROUP_PLUGINS]
                 # Without a rejector, the plan may just have had no use for a pod that fits.
-                error = not entry.blocked_by and (not cluster.n_nodes or bool(self._filter(item).error()))
+                error = not entry.blocked_by and (
+                    entry.message == NO_NODES or bool(self._filter(item).error())
+                )
                 awaits: Collection[str] = awaited[groups[key]] if key in groups and not error else ()
-                if not (rejectors or awaits or error) and isinstance(self._timer, Turns):
+                if not (rejectors or awaits or error) and self._timer.in_turns:
                     awaits = CAPACITY_PLUGINS
                 self._effects.reject(item, rejectors, entry.message, error=error, awaited=awaits)
 
@@ -363,11 +256,6 @@ class OptimalScheduler:
             status, reason = ("True", "Scheduled") if name in placed else ("False", "Unschedulable")
             condition = Condition(type="PodGroupScheduled", status=status, reason=reason)
             self._groups.write_condition(name, condition, bound_pods)
-
-    def _groups_of(self, items: Mapping[str, QueuedPod]) -> dict[str, UnitName]:
-        """Return the name of each pod's group, or tree of groups; pods without one are omitted."""
-        group_names = {key: self._groups.name(item.pod) for key, item in items.items()}
-        return {key: name for key, name in group_names.items() if name is not None}
 
     def _preempt_for_groups(
         self,
@@ -411,6 +299,3 @@ class OptimalScheduler:
 
 _GROUP_PLUGINS: Final = (names.GANG_SCHEDULING, names.TOPOLOGY_PLACEMENT_GENERATOR)
 """Plugins that reject a group as a whole; `group_rejectors` gives the events that it waits for instead."""
-
-_ROUNDS_PER_COLLECTION: Final = 16
-"""Rounds between garbage collections. Cluster indexes have reference cycles, so nothing else frees them."""

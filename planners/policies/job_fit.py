@@ -6,7 +6,6 @@ as kube-scheduler does, so a gang of unequal pods may be rejected although some 
 
 from __future__ import annotations
 
-from bisect import bisect_left
 from itertools import groupby
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
@@ -15,14 +14,12 @@ import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.index.signature import common_signature
-from ...framework.queue.clock import SECOND
 from ...framework.rules.composites import Composite
 from ...framework.rules.groups import NO_DOMAIN, Group, pinned_domains
 from ...models.extensions import ACTIVE
-from ...models.kubernetes.annotations import RUNS_FOR
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Sequence
+    from collections.abc import Callable, Hashable, Sequence
 
     from numpy.typing import NDArray
 
@@ -33,24 +30,11 @@ if TYPE_CHECKING:
 Unit = int | Group
 
 
-class Reservation(NamedTuple):
-    """The seconds until a job can start, and the state just after it has."""
+class Future(NamedTuple):
+    """The state after some seconds."""
 
-    unit: Unit
     seconds: float
     state: State
-
-
-def seconds_left(cluster: Cluster, i: int) -> float:
-    """Return how long a pod has yet to run; infinite if it has no run time."""
-    info = cluster.pods[i]
-    run_time, started = info.pod.metadata.annotations.get(RUNS_FOR, ""), info.pod.status.start_time
-    if info.terminating:
-        return 0.0
-    if not run_time.isdecimal():
-        return inf
-    elapsed = (cluster.snapshot.now - started).total_seconds() if started else 0
-    return max(round(int(run_time) / SECOND - elapsed, 6), 0.0)
 
 
 def shape_of(cluster: Cluster, unit: Unit) -> Hashable:
@@ -83,38 +67,25 @@ def place(unit: Unit, states: Sequence[State], ranked_in: State | None = None) -
     return fit.nodes
 
 
-def fits_eventually(unit: Unit, state: State) -> bool:
-    """Whether a unit fits once all pods with a run time have ended."""
-    return bool(place(unit, [_after(state, _ends(state), inf)]))
+def first_future(
+    state: State, seconds_left: NDArray[np.float64], fits: Callable[[State], bool]
+) -> Future | None:
+    """Return the first time at which the ends of pods let a job fit; None if they never do.
 
-
-def earliest_reservation(unit: Unit, state: State) -> Reservation | None:
-    """Return the first time at which a unit fits if no other pod starts; None if it never does."""
-    ends = _ends(state)
-    times = sorted({0.0, *ends.values()})
-    reservations: dict[float, Reservation] = {}
-
-    def fits_after(seconds: float) -> bool:
-        future = _after(state, ends, seconds)
-        if place(unit, [future], ranked_in=state):  # which leaves today's free nodes to other jobs
-            reservations[seconds] = Reservation(unit, seconds, future)
-        return seconds in reservations
-
-    bisect_left(times, True, key=fits_after)
-    return reservations[min(reservations)] if reservations else None
-
-
-def _ends(state: State) -> dict[int, float]:
-    on_nodes = np.flatnonzero(state.node_of >= 0).tolist()
-    return {i: seconds for i in on_nodes if (seconds := seconds_left(state.cluster, i)) < inf}
-
-
-def _after(state: State, ends: dict[int, float], seconds: float) -> State:
-    future = state.copy()
-    for i, end in ends.items():
-        if end <= seconds:
-            future.remove(i)
-    return future
+    The steps double until it fits, and then halve, so that the cost depends on the pods that must end.
+    """
+    times = np.unique(np.append(seconds_left[seconds_left < inf], 0)).tolist()
+    first, low, high = None, 0, len(times)
+    while low < high:
+        k = (low + high) // 2 if first else min(2 * low, high - 1)
+        later = state.copy()
+        for i in np.flatnonzero((seconds_left <= times[k]) & (later.node_of >= 0)).tolist():
+            later.remove(i)
+        if fits(later):
+            first, high = Future(times[k], later), k
+        else:
+            state, low = later, k + 1
+    return first
 
 
 class _BestFit:

@@ -2,126 +2,108 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from functools import cached_property, partial
+from functools import cached_property
 from math import inf
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...framework.build import build_cluster
 from ...framework.cycle.runtime import framework_for
-from ...framework.index.queue_order import queue_position
-from ...framework.rules.composites import tree_of
-from ...framework.rules.groups import group_of
-from ...framework.state.state import State
 from ...models.errors import KubestowError
+from ...models.extensions import ACTIVE
 from ...models.inputs.placements import Decisions
 from . import job_fit
-from .device_views import device_requests, devices, devices_after
+from .device_views import devices, devices_after
+from .round_index import RoundIndex, round_index
+from .views import JobView, NodeView, PodView
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Mapping
+    from collections.abc import Callable, Hashable, Sequence
 
-    from ...models.kubernetes.pod import Pod
+    from ...framework.index.cluster import Cluster
+    from ...framework.state.state import State
     from ...models.snapshot import Snapshot
-    from .device_views import DeviceRequestView, DeviceView
+    from ...simulation.live_round import LiveRound
+    from .device_views import DeviceView
 
 
-@dataclass(frozen=True, eq=False)
-class PodView:
-    """A pod of a `RoundView`.
+class _CurrentNode(NodeView):
+    """Reads the fields that decisions change on demand."""
 
-    Attributes
-    ----------
-    key : str
-        `namespace/name`.
-    requests : mapping
-        An integer for every resource of the cluster: millicores for `cpu`, bytes for `memory` and storage,
-        and units for others. Includes init containers and overhead, as kube-scheduler counts them.
-    group : str or None
-        `namespace/name` of its pod group.
-    manifest : Pod
-        The whole Kubernetes object.
-    device_requests : tuple of DeviceRequestView
-        The requests of its ResourceClaims.
-    seconds_left : float
-        The run time that it has left in a simulation; infinite if it has none.
-    """
+    _index: Callable[[], RoundIndex]
 
-    key: str
-    priority: int
-    labels: Mapping[str, str]
-    requests: Mapping[str, int]
-    group: str | None
-    manifest: Pod = field(repr=False)
-    device_requests: tuple[DeviceRequestView, ...] = ()
-    seconds_left: float = inf
-
-
-@dataclass(frozen=True, eq=False)
-class JobView:
-    """Pending pods that start together: a pod group, a tree of groups, or a pod without a group.
-
-    Attributes
-    ----------
-    key : str
-        `namespace/name` of the group or pod.
-    priority, seconds_left
-        The largest among its pods.
-    """
-
-    key: str
-    priority: int
-    seconds_left: float
-    pods: tuple[PodView, ...] = field(repr=False)
-
-
-@dataclass(eq=False)
-class NodeView:
-    """A node of a `RoundView`, which updates `free` and `pods`.
-
-    Attributes
-    ----------
-    allocatable, free : mapping
-        By resource, in the units of `PodView.requests`; `pods` is the number of pod slots.
-    pods : tuple of PodView
-        Its running pods, and those bound to it in this round.
-    """
-
-    name: str
-    labels: Mapping[str, str] = field(repr=False)
-    allocatable: Mapping[str, int]
-    free: Mapping[str, int]
-    pods: tuple[PodView, ...] = field(repr=False)
-    _read_devices: Callable[[], tuple[DeviceView, ...]] = field(default=tuple, repr=False)
+    def __getattr__(self, name: str) -> object:
+        if name not in ("free", "pods"):
+            raise AttributeError(f"'NodeView' object has no attribute {name!r}")
+        index = self._index()
+        state, n = index.state, index.cluster.node_index[self.name]
+        if name == "pods":
+            self.pods = index.pods_on(n)
+            return self.pods
+        used = dict(zip(index.cluster.resources, state.requested[:, n].tolist(), strict=True))
+        used["pods"] = state.pod_count.item(n)
+        self.free = MappingProxyType(
+            {key: amount - used.get(key, 0) for key, amount in self.allocatable.items()}
+        )
+        return self.free
 
     @property
     def devices(self) -> tuple[DeviceView, ...]:
-        """The devices that it can access, given the decisions so far."""
-        return self._read_devices()
+        index = self._index()
+        return devices(index.state, index.cluster.node_index[self.name])
+
+
+_CurrentNode.__qualname__ = "NodeView"  # for `repr`
 
 
 class RoundView:
-    """The view of a snapshot. `api.round_view` documents its attributes, and loads other instances."""
+    """The view of a snapshot. `api.round_view` also loads other instances."""
 
     def __init__(self, instance: Snapshot) -> None:
-        self._cluster = cluster = build_cluster(replace(instance, ignores_custom_tiers=True))
-        self._state = State.initial(cluster)
-        self._pods = [self._pod(i) for i in range(len(cluster.pods))]
-        self._pending = frozenset(cluster.pending)
+        self._snapshot = instance
+        self._is_live = (live := self._live_round()) is not None
+        self._current = round_index(instance, live)
+        self._nodes: dict[int, NodeView] = {}
         self._placements: dict[str, str | None] = {}
         self._wake_after: float | None = None
-        self._reservation: job_fit.Reservation | None = None
+        self._reservation: job_fit.Future | None = None
+        self._reserved_job: JobView | None = None
         self._rejected: set[Hashable] = set()  # the shapes of the jobs that do not fit at present
-        by_turn = sorted(cluster.pending, key=lambda i: queue_position(cluster.pods[i]))
-        self.queue = tuple(self._pods[i] for i in by_turn)
-        by_age = sorted((-cluster.pods[i].priority, cluster.pods[i].created, i) for i in cluster.pending)
-        self.pending = tuple(self._pods[i] for _, _, i in by_age)
-        self.nodes = tuple(self._node(n) for n in range(cluster.n_nodes))
-        for n in range(cluster.n_nodes):
-            self._refresh(n)
+
+    def _live_round(self) -> LiveRound | None:
+        return None if ACTIVE else getattr(self._snapshot, "live_round", None)
+
+    def _index(self) -> RoundIndex:
+        """Return the index. A view that outlives its simulated round gets one of its own."""
+        if self._is_live and self._live_round() is None:
+            self._current = index = round_index(self._snapshot, None)
+            self._is_live, self._reservation = False, None
+            for key, node in self._placements.items():
+                if node is None:
+                    index.state.remove(index.index_of(key))
+                else:
+                    index.state.place(index.index_of(key), index.cluster.node_index[node])
+        return self._current
+
+    @cached_property
+    def nodes(self) -> tuple[NodeView, ...]:
+        """The nodes, in input order."""
+        return tuple(self._node_views(range(len(self._snapshot.nodes))))
+
+    @cached_property
+    def pending(self) -> tuple[PodView, ...]:
+        """The pods to schedule, highest priority first, then oldest first."""
+        return self._current.pending()
+
+    @cached_property
+    def queue(self) -> tuple[PodView, ...]:
+        """The same pods in greedy's order.
+
+        It differs only in a simulation, in which each failed attempt moves a pod behind the others of its
+        priority, and behind all others while it backs off.
+        """
+        return self._current.queue()
 
     @property
     def placements(self) -> dict[str, str | None]:
@@ -130,49 +112,35 @@ class RoundView:
         decisions.wake_after = self._wake_after
         return decisions
 
-    @property
+    @cached_property
     def jobs(self) -> tuple[JobView, ...]:
         """The pods of `pending` as jobs, in the same order."""
-        return tuple(self._units)
-
-    @cached_property
-    def _units(self) -> dict[JobView, job_fit.Unit]:
-        cluster = self._cluster
-        units: dict[int | str, tuple[str, job_fit.Unit, list[PodView]]] = {}
-        for pod in self.pending:
-            i = cluster.pod_index[pod.key]
-            if (group := group_of(cluster, i)) is None:
-                units[pod.key] = pod.key, i, [pod]
-            else:
-                root = tree_of(cluster, group) or group
-                units.setdefault(root.index, (root.key, root, []))[2].append(pod)
-        return {
-            JobView(key, pods[0].priority, max(pod.seconds_left for pod in pods), tuple(pods)): unit
-            for key, unit, pods in units.values()
-        }
+        return self._current.jobs()
 
     def start(self, job: JobView) -> bool:
         """Bind a job to the fullest feasible nodes, and return whether it fits.
 
         A group gets its minimum size and required topology, or no binding.
         """
-        unit, states = self._unstarted(job), [self._state]
-        if self._reservation and self._reservation.unit == unit:
+        index = self._unstarted(job)
+        states = [index.state]
+        if self._reservation and self._reserved_job is job:
             self._reservation = None
         if self._reservation and job.seconds_left > self._reservation.seconds:
             states.append(self._reservation.state)
-        shape = job_fit.shape_of(self._cluster, unit), len(states)
-        if shape in self._rejected or not (nodes := job_fit.place(unit, states)):
+        if (shape := (index.shape(job), len(states))) in self._rejected:
+            return False
+        if index.lacks_resources(job) or not (nodes := job_fit.place(index.unit(job), states)):
             self._rejected.add(shape)
             return False
         for i, n in nodes.items():
-            self._placements[self._cluster.pods[i].key] = self._cluster.node_names[n]
+            self._placements[index.cluster.pods[i].key] = index.cluster.node_names[n]
             self._refresh(n)
         return True
 
     def fits_eventually(self, job: JobView) -> bool:
         """Return whether a job fits once all pods with a run time have ended."""
-        return job_fit.fits_eventually(self._unstarted(job), self._state)
+        return self._unstarted(job).first_fit(job) is not None
 
     def reserve(self, job: JobView) -> float | None:
         """Hold capacity for a job from the time at which it first fits; return the seconds until then.
@@ -180,14 +148,20 @@ class RoundView:
         `start` then gives that capacity only to jobs that end in time; `bind` ignores it. It replaces any
         earlier reservation. The result is None if the job never fits.
         """
-        self._reservation = job_fit.earliest_reservation(self._unstarted(job), self._state)
+        index = self._unstarted(job)
+        self._reservation, self._reserved_job = index.first_fit(job), job
         self._rejected.clear()
-        return self._reservation.seconds if self._reservation else None
+        if self._reservation is None:
+            return None
+        # Ranking by today's state leaves the nodes that are free now to other jobs.
+        job_fit.place(index.unit(job), [self._reservation.state], ranked_in=index.state)
+        return self._reservation.seconds
 
-    def _unstarted(self, job: JobView) -> job_fit.Unit:
+    def _unstarted(self, job: JobView) -> RoundIndex:
+        index = self._index()
         for pod in job.pods:
-            self._unbound(pod)
-        return self._units[job]
+            self._require_unbound(pod)
+        return index
 
     def wake_after(self, seconds: float) -> None:
         """Ask a simulation for another round after some time, even if nothing changes until then.
@@ -207,8 +181,7 @@ class RoundView:
 
         The rules of a whole pod group, its minimum size and its topology, are left to `start` or to you.
         """
-        i = self._unbound(pod)
-        return [self.nodes[n] for n in framework_for(self._cluster, i).bindable(self._state, i).tolist()]
+        return self._node_views(self._index().feasible(self._unbound(pod)))
 
     def devices_after(self, pod: PodView, node: NodeView) -> tuple[DeviceView, ...] | None:
         """Return a node's devices as `bind` would leave them; None if the pod's claims do not fit there."""
@@ -230,8 +203,8 @@ class RoundView:
         node = self._placements.get(pod.key)
         if node is None or next(reversed(self._placements)) != pod.key:
             raise KubestowError(f"{pod.key} is not the latest binding; unbind pods in reverse order")
+        i = self._index().index_of(pod.key)
         del self._placements[pod.key]
-        i = self._cluster.pod_index[pod.key]
         self._state.take_back(i)
         if self._reservation and self._reservation.state.node_of[i] >= 0:
             self._reservation.state.remove(i)
@@ -239,48 +212,39 @@ class RoundView:
 
     def evict(self, pod: PodView) -> None:
         """Evict a running pod; a pod of higher priority must then be bound to its node."""
-        i = self._cluster.pod_index[pod.key]
+        i = self._index().index_of(pod.key)
         n = int(self._state.node_of[i])
-        if n < 0 or i in self._pending:
+        if n < 0 or self._current.is_pending(pod.key):
             raise KubestowError(f"{pod.key} is not running, so it cannot be evicted")
         self._state.remove(i)
         self._placements[pod.key] = None
         self._refresh(n)
 
     def _unbound(self, pod: PodView) -> int:
-        """Return a pod's index; raise KubestowError unless it is pending and not yet bound."""
-        i = self._cluster.pod_index[pod.key]
-        if i not in self._pending or pod.key in self._placements:
+        self._require_unbound(pod)
+        return self._index().index_of(pod.key)
+
+    def _require_unbound(self, pod: PodView) -> None:
+        if pod.key in self._placements or not self._current.is_pending(pod.key):
             raise KubestowError(f"{pod.key} is not pending")
-        return i
 
-    def _pod(self, i: int) -> PodView:
-        info, group = self._cluster.pods[i], group_of(self._cluster, i)
-        is_running = info.initial_node >= 0
-        amounts = info.usage if is_running else info.request
-        return PodView(
-            key=info.key,
-            priority=info.priority,
-            labels=MappingProxyType(info.labels),
-            requests=MappingProxyType(dict(zip(self._cluster.resources, amounts, strict=True))),
-            group=None if group is None else group.key,
-            manifest=info.pod,
-            device_requests=device_requests(self._cluster, i),
-            seconds_left=job_fit.seconds_left(self._cluster, i),
-        )
+    @property
+    def _cluster(self) -> Cluster:
+        return self._index().cluster
 
-    def _node(self, n: int) -> NodeView:
-        cluster = self._cluster
-        allocatable = dict(zip(cluster.resources, cluster.allocatable[:, n].tolist(), strict=True))
-        allocatable["pods"] = int(cluster.allowed_pods[n])
-        labels = MappingProxyType(cluster.nodes[n].metadata.labels)
-        read_devices = partial(devices, self._state, n)
-        return NodeView(cluster.node_names[n], labels, MappingProxyType(allocatable), {}, (), read_devices)
+    @property
+    def _state(self) -> State:
+        return self._index().state
+
+    def _node_views(self, numbers: Sequence[int]) -> list[NodeView]:
+        nodes, index, fields = self._nodes, self._index, self._index().node_fields
+        for n in numbers:
+            if n not in nodes:
+                nodes[n] = node = object.__new__(_CurrentNode)
+                node.__dict__ = {**fields(n), "_index": index}
+        return [nodes[n] for n in numbers]
 
     def _refresh(self, n: int) -> None:
         self._rejected.clear()
-        node, state = self.nodes[n], self._state
-        used = dict(zip(self._cluster.resources, state.requested[:, n].tolist(), strict=True))
-        used["pods"] = int(state.pod_count[n])
-        node.free = MappingProxyType({name: amount - used[name] for name, amount in node.allocatable.items()})
-        node.pods = tuple(self._pods[i] for i in state.pods_on(n))
+        for name in ("free", "pods") if n in self._nodes else ():
+            vars(self._nodes[n]).pop(name, None)

@@ -6,7 +6,7 @@ import pytest
 from support.runners.simulation import Run, bundled, scenario
 
 from kubestow.models.inputs.scenario import SECOND
-from kubestow.planners.comparison import simulate
+from kubestow.planners.comparison import round_planner
 from kubestow.planners.comparison.simulate import OptimalScheduler
 
 # Two PDBs cover the victim, so the eviction API returns 500, and its guard forbids deletion.
@@ -69,7 +69,7 @@ def test_clock_advances_if_rounds_wake_their_own_pods(tmp_path, every, rounds):
 
 def test_an_interrupt_ends_the_run_and_not_a_round(tmp_path, monkeypatch):
     interrupted = SimpleNamespace(plan=SimpleNamespace(stats=SimpleNamespace(interrupted=True)))
-    monkeypatch.setattr(simulate, "solve_round", lambda *given, after: interrupted)
+    monkeypatch.setattr(round_planner, "solve_round", lambda *given, after: interrupted)
     with pytest.raises(KeyboardInterrupt):
         Run(scenario(tmp_path, TWO_BUDGETS), OptimalScheduler)
 
