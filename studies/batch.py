@@ -102,7 +102,7 @@ def tabulate(
     into : str or Path, optional
         A study folder to fill or resume.
     """
-    runs = plan_of(definition, PROGRAM, supplied)
+    runs = plan_of(definition, PROGRAM, supplied, into)
     require_programs(runs, options)
     if into is None and runs:
         threads = max(1, options.workers // len({run.case for run in runs}))

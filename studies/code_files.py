@@ -60,6 +60,14 @@ def command_files(command: Sequence[str], folder: str) -> Sources:
     return tuple(replace(file, module="") for file in collector.sources())  # it reads them from the disk
 
 
+def data_paths(command: Sequence[str], folder: str, sources: Sources) -> list[str]:
+    """Return the files, other than programs, that a command names or that are now in the code's packages."""
+    paths = [os.path.abspath(os.path.join(folder, word)) for word in _words(command[1:])]
+    packages = {Path(file.path).parent for file in sources if Path(file.path).stem == "__init__"}
+    paths += (path for root in packages if root.parent not in packages for path, _ in _members("", root))
+    return [path for path in paths if os.path.isfile(path) and not path.endswith((".py", ".sh", ".so"))]
+
+
 def _words(command: Sequence[str]) -> Iterator[str]:
     """Yield the arguments, with the parts of `--flag=value` and of a shell's command."""
     for argument in command:

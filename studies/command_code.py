@@ -64,7 +64,8 @@ def command_on_this_machine(
     for file in different:
         is_named = any(os.path.basename(file.path) in argument for argument in command)
         if has_folder or not (is_named or Path(file.path).is_relative_to(folder)):
-            raise KubestowError(f"{file.path} {_CHANGED}; start the study again with the same files")
+            remedy = "start the study again with the same files, or list it in the scheduler's outputs"
+            raise KubestowError(f"{file.path} {_CHANGED}; {remedy}")
     if not different:
         return command, folder
     root = copy_of(sources)

@@ -19,6 +19,7 @@ from ..models.results.study_row import conditions_in
 from ..models.results.study_run import StudySession
 from ..solver.engines.base import Lost
 from .origins import Loaded
+from .outputs import record_outputs
 from .rows import failed
 from .solving import Case
 from .workers import run_tasks
@@ -71,6 +72,8 @@ def execute(
         for run, solved in zip(task, results, strict=False):  # an interrupted task ends early
             interrupted |= solved.interrupted
             if folder is not None:
+                if run.external and solved.outputs:
+                    record_outputs(folder.path, run.external.scheduler, solved.outputs)
                 if solved.interrupted:
                     continue
                 folder.add(solved.rows)

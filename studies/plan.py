@@ -23,6 +23,7 @@ from ..models.extensions import ACTIVE
 from ..models.inputs.changes import ChangeSet, UseProfile
 from .external import ExternalScheduler
 from .origins import Instance, digest_of, existing_path
+from .outputs import FoundOutputs, without_outputs
 from .scenario_runs import ScenarioOrigin
 from .served_names import served_names
 from .sources import instances_of
@@ -30,6 +31,7 @@ from .user_code import LISTED, UserCode, digest_of_code, digest_of_object
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
+    from pathlib import Path
 
     from ..models.inputs.study_file import OwnScheduler, StudyFile, Variant
     from ..solver.options import SolveOptions
@@ -142,8 +144,12 @@ class Run:
         return f"{self.instance.name} ({self.scheduler}, {self.loaded_variant.variant.name}{seed})"
 
 
-def plan_of(study: StudyFile, file: str, supplied: Supplied | None = None) -> list[Run]:
+def plan_of(
+    study: StudyFile, file: str, supplied: Supplied | None = None, into: str | Path | None = None
+) -> list[Run]:
     """Return all runs of a study whose extensions are registered; the same inputs give the same list.
+
+    `into` is its folder, which records the files that its schedulers write.
 
     Raises
     ------
@@ -155,11 +161,11 @@ def plan_of(study: StudyFile, file: str, supplied: Supplied | None = None) -> li
         _load_variant(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)
     ]
     supplied = supplied or Supplied()
-    code = UserCode(file, supplied.functions)
+    code, outputs = UserCode(file, supplied.functions), FoundOutputs.read(into)
     schedulers: list[str | External] = []
     for number, each in enumerate(study.schedulers):
         try:
-            schedulers.append(each if isinstance(each, str) else _external(each, code, supplied))
+            schedulers.append(each if isinstance(each, str) else _external(each, code, supplied, outputs))
         except KubestowError as error:
             raise InputError(file, "", f"schedulers[{number}]", str(error)) from None
     context = _context(study, code, supplied.options)
@@ -202,21 +208,22 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
     return context
 
 
-def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied) -> External:
+def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied, outputs: FoundOutputs) -> External:
     if ready := supplied.schedulers.get(settings.name):
-        scheduler = ready.with_code()
-        return External(settings, scheduler, scheduler.digest() + digest_of_object(ready))
+        scheduler, digest = outputs.code_of(ready.with_code())
+        return External(settings, scheduler, digest + digest_of_object(ready))
     references = [settings.python] if settings.python in code.supplied else settings.extensions
     digests = "".join(reference + code.digest(reference) for reference in references)
     scheduler = ExternalScheduler.of_entry(settings, code, math.inf).with_code()  # each run sets a timeout
-    return External(settings, scheduler, scheduler.digest() + digests)
+    scheduler, digest = outputs.code_of(without_outputs(scheduler, settings.outputs))
+    return External(settings, scheduler, digest + digests)
 
 
 def _identifying(settings: OwnScheduler, *excluded: str) -> dict[str, Any]:
     """Return a scheduler's settings. Later fields count only if they are set, so that ids stay valid."""
     later = {"binary", "folder", "repeats", "program", "quiet_period", "scheduler_name"}
     unset = later - settings.model_fields_set
-    return settings.model_dump(exclude={*unset, *excluded})
+    return settings.model_dump(exclude={*unset, *excluded, "outputs"})
 
 
 def _described(settings: OwnScheduler) -> str:

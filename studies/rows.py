@@ -26,6 +26,7 @@ class Solved(NamedTuple):
     rows: tuple[StudyRow, ...]
     interrupted: bool = False
     conditions: tuple[VerdictCondition, ...] = ()
+    outputs: tuple[str, ...] = ()  # the files that a user's scheduler was found to write
 
 
 def failed(run: Run, reason: str) -> Solved:

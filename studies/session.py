@@ -59,7 +59,7 @@ def run_study(
     if "warm_start" not in study.model_fields_set:
         study = study.model_copy(update={"warm_start": uses_warm_start(into)})
     with UserCode(file).extended(study.extensions):
-        runs = plan_of(study, file)
+        runs = plan_of(study, file, into=into)
         require_programs(runs, options)
         with writing(into, study, runs, form, versions(), resume=resume) as folder:
             load_solver()

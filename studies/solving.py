@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ..instances.profiles import with_profiles
@@ -27,6 +28,7 @@ from ..solver.api import SolveOptions, load_solver, solve_both_rounds, solve_gre
 from .control_plane.manifests import skip_reason
 from .measures import numbered_measures, run_notes
 from .origins import Loaded, OwnGenerated
+from .outputs import watching_outputs
 from .own_runs import median_run, range_notes, scored_run
 from .rows import Solved, failed, failure_reason, run_fields
 from .scenario_runs import ScenarioOrigin, simulate_with
@@ -39,7 +41,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from ..solver.plans.outcome import SolvedRound
     from .external import ExternalScheduler
-    from .plan import External, Run
+    from .plan import Run
 
 _EXTRA_RIGHTS = (
     "the optimum places pods by preemptions that kube-scheduler does not make; "
@@ -75,14 +77,30 @@ def solve_run(case: Case | None, run: Run, report: Callable[[Any], None]) -> Sol
     start = time.monotonic()
     try:
         case.loaded = case.loaded or (*_load_instance(run), time.monotonic() - start)
-        if isinstance(run.instance.origin, ScenarioOrigin):
-            return _simulate(run, run.instance.origin, *case.loaded[:2])
-        return _solve_snapshot(run, case, *case.loaded)
+        solve = partial(_solve, run, case, case.loaded, case.best_given)
+        if run.external is None:
+            return solve(None)
+        timeout = run.external.settings.timeout or run.time_limit
+        solved, outputs = watching_outputs(replace(run.external.scheduler, timeout=timeout), solve)
+        return solved._replace(outputs=outputs)
     except Exception as error:
         if reason := skip_reason(error):
             notes = f"{run.scheduler} is skipped: {reason}"
             return Solved((StudyRow(**run_fields(run, run.instance.digest), status=SKIPPED, notes=notes),))
         return failed(run, failure_reason(error))
+
+
+def _solve(
+    run: Run,
+    case: Case,
+    loaded: tuple[Snapshot, str, float],
+    best_given: SolvedRound | None,
+    own: ExternalScheduler | None,
+) -> Solved:
+    case.best_given = best_given  # without the plan of an attempt that `watching_outputs` has discarded
+    if isinstance(run.instance.origin, ScenarioOrigin):
+        return _simulate(run, own, run.instance.origin, *loaded[:2])
+    return _solve_snapshot(run, own, case, *loaded)
 
 
 def _load_instance(run: Run) -> tuple[Snapshot, str]:
@@ -130,13 +148,15 @@ def _options(run: Run) -> SolveOptions:
     )
 
 
-def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_seconds: float) -> Solved:
+def _solve_snapshot(
+    run: Run, own: ExternalScheduler | None, case: Case, snapshot: Snapshot, digest: str, load_seconds: float
+) -> Solved:
     """Run the run's scheduler, and build a row for each tier."""
     options = _options(run)
     known = case.best_given.outcome if case.best_given and run.warm_start else None
     own_fields: dict[str, Any] = {}
-    if run.external is not None:
-        plan, own_fields = _external_plan(_scheduler(run, run.external), case, snapshot, options)
+    if own is not None:
+        plan, own_fields = _external_plan(own, case, snapshot, options)
     elif run.scheduler == "greedy":
         plan = case.greedy or solve_greedy_round(snapshot, options.prefer, waited=load_seconds).plan
     else:
@@ -168,11 +188,12 @@ def _solve_snapshot(run: Run, case: Case, snapshot: Snapshot, digest: str, load_
     return Solved(rows or (StudyRow(**fields),), plan.stats.interrupted, plan.conditions)
 
 
-def _simulate(run: Run, origin: ScenarioOrigin, snapshot: Snapshot, digest: str) -> Solved:
+def _simulate(
+    run: Run, own: ExternalScheduler | None, origin: ScenarioOrigin, snapshot: Snapshot, digest: str
+) -> Solved:
     """Simulate a scenario with the run's scheduler, and build a row for each measure."""
     scenario = origin.scenario(FeatureGates.parse(run.loaded_variant.variant.feature_gates), snapshot)
-    scheduler = _scheduler(run, run.external) if run.external else run.scheduler
-    summary, seconds = simulate_with(scenario, scheduler, _options(run))
+    summary, seconds = simulate_with(scenario, own or run.scheduler, _options(run))
     conditions = scenario_conditions(scenario)
     notes = baseline_notes(snapshot) if run.scheduler == "greedy" else []
     fields: dict[str, Any] = run_fields(run, digest) | {
@@ -191,10 +212,6 @@ def _simulate(run: Run, origin: ScenarioOrigin, snapshot: Snapshot, digest: str)
         for number, (name, sense, value) in numbered_measures(summary)
     )
     return Solved(rows, conditions=conditions)
-
-
-def _scheduler(run: Run, external: External) -> ExternalScheduler:
-    return replace(external.scheduler, timeout=external.settings.timeout or run.time_limit).on_this_machine()
 
 
 def _external_plan(

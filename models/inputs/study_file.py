@@ -296,6 +296,8 @@ class OwnScheduler(StudyPart):
         The seconds without a decision after which a `program` is done.
     scheduler_name : str
         The `schedulerName` that a `binary` or `program` sees in all pending pods.
+    outputs : tuple of str
+        The files, folders or patterns that it writes, relative to `folder`. They are not part of its code.
     """
 
     name: str = Field(min_length=1)
@@ -307,6 +309,7 @@ class OwnScheduler(StudyPart):
     scheduler_name: str = ""
     extensions: Functions = ()
     folder: Path = "."
+    outputs: Annotated[tuple[Path, ...], BeforeValidator(_one_or_many)] = ()
     timeout: float | None = Field(default=None, gt=0, lt=1e12)
     repeats: int | None = Field(default=None, ge=1, le=MAX_REPEATS, strict=True)
 
