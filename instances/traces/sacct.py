@@ -7,6 +7,7 @@ delimiter and line breaks.
 from __future__ import annotations
 
 import re
+from collections import Counter
 from decimal import Decimal
 from typing import TYPE_CHECKING, Final
 
@@ -23,6 +24,7 @@ _IDS: Final = ("JobID", "JobIDRaw")
 _CPUS: Final = ("AllocCPUS", "NCPUS", "ReqCPUS")
 _NODES: Final = ("NNodes", "AllocNodes", "ReqNodes")
 _TRES: Final = ("AllocTRES", "ReqTRES")
+_GRES: Final = ("AllocGRES", "ReqGRES")
 _OWN_FIELDS: Final = frozenset(("JobIDRaw", "ElapsedRaw", "ReqMem", *_CPUS, *_NODES, *_TRES))
 _FREE_TEXT: Final = frozenset(
     ("AdminComment", "Comment", "Constraints", "Extra", "JobName", "SubmitLine", "SystemComment", "WorkDir")
@@ -40,6 +42,22 @@ _PATTERNS: Final = {
     )
     for field in fields
 }
+_SPELLINGS: Final = {
+    field.lower(): field
+    for field in (
+        *_OWN_FIELDS,
+        *_FREE_TEXT,
+        *_PATTERNS,
+        *_GRES,
+        "Cluster",
+        "NodeList",
+        "Partition",
+        "Reservation",
+    )
+}
+_GRES_ITEM: Final = re.compile(r"(?:PER_(JOB|NODE):)?(?:gres[:/])?(.+?)(?:[:=](\d{1,18}[KMGTP]?))?")
+_GPU_ID: Final = "7696487"  # old releases print this hash in place of the name
+_READ_TRES: Final = frozenset(("", "cpu", "mem", "node", "gres/gpu", "billing", "energy"))
 _AMOUNT: Final = re.compile(r"(\d{1,18}(?:\.\d{1,9})?)([KMGTP]?)([cn]?)\??")
 _NO_TIME: Final = ("Unknown", "None")
 _MAX_LINES: Final = 1000  # of one record
@@ -48,9 +66,24 @@ _COMMAND: Final = "sacct -P --format JobID,Submit,Start,End,Elapsed,State,AllocT
 
 def fields_of(line: str) -> list[str]:
     """Return the fields that a line names, if it is the header of sacct."""
-    fields = line.strip().split("|")
+    fields = [name.strip() for name in line.split("|")]
     is_sacct = _OWN_FIELDS.intersection(fields) or {"JobID", "Submit"} <= set(fields)
     return fields if is_sacct and len(fields) > 1 else []
+
+
+def named_fields(header: Sequence[str], lines: Sequence[str]) -> list[str]:
+    """Return sacct's spelling of a scenario's `header`, if it and the first lines are those of sacct."""
+    fields = fields_of("|".join(_SPELLINGS.get(name.strip().lower(), name) for name in header))
+    rows = [line.strip() for line in lines if line.count("|") >= len(fields) - 1]
+    if not (rows and _has_times(fields)):
+        return []
+    ends_with_delimiter = all(row.endswith("|") and row.count("|") >= len(fields) for row in rows)  # `-p`
+    return [*fields, ""] if ends_with_delimiter else fields
+
+
+def _has_times(fields: Sequence[str]) -> bool:
+    names = set(fields)
+    return "Submit" in names and bool(names & {"Elapsed", "ElapsedRaw"} or {"Start", "End"} <= names)
 
 
 def open_sacct(
@@ -58,19 +91,87 @@ def open_sacct(
 ) -> Table:
     """Open a log, given the lines below its header."""
     has_elapsed = "Elapsed" in fields or "ElapsedRaw" in fields
-    if "Submit" not in fields or not (has_elapsed or {"Start", "End"} <= set(fields)):
+    if not _has_times(fields):
         raise InputError(file, "", "", f"lacks Submit or the run time; write it with {_COMMAND}")
     # Elapsed is also right across a change of the clocks, and leaves out suspensions.
     derived = [name for name in _DERIVED if name not in (("start", "end") if has_elapsed else ("duration",))]
     header = [*derived, *fields]
 
-    def rows(positions: Sequence[int]) -> Iterator[tuple[int, list[Cell] | UnreadRow]]:
-        for number, cells in _records(lines(), len(fields)):
-            if cells != fields:
-                job = _job(fields, cells)
-                yield number, job if isinstance(job, UnreadRow) else [job[header[k]] for k in positions]
+    caveats: dict[int, list[str]] = {}
+    partitions: dict[int, tuple[str, str]] = {}
 
-    return Table(file, digest, header, rows, ".", derived)
+    def records() -> Iterator[tuple[int, dict[str, str] | UnreadRow]]:
+        for number, cells in _records(lines(), len(fields)):
+            record = _aligned(fields, cells)
+            if record is None:
+                yield number, UnreadRow(f"has {len(cells)} cells but the header has {len(fields)}")
+            elif record["Submit"].lstrip("\ufeff") != "Submit":  # joined exports repeat the header
+                yield number, record
+
+    def rows(positions: Sequence[int]) -> Iterator[tuple[int, list[Cell] | UnreadRow]]:
+        repeated, reruns = _repetitions(records())
+        for number, record in records():
+            if isinstance(record, UnreadRow):
+                yield number, record
+            elif isinstance(job := _job(record), UnreadRow):
+                yield number, job
+            elif number in repeated:
+                yield number, UnreadRow("repeated records of a job", is_invalid=False)
+            else:
+                caveats[number] = list(_caveats(record, is_rerun=number in reruns))
+                partitions[number] = record.get("Cluster", ""), record.get("Partition", "")
+                yield number, [job[header[k]] for k in positions]
+
+    def notes(numbers: Sequence[int]) -> list[str]:
+        counts = Counter(caveat for number in numbers for caveat in caveats[number])
+        if (n_partitions := len({partitions[number] for number in numbers})) > 1:
+            counts["partitions, whose jobs share all nodes unless where selects one"] = n_partitions
+        return [f"{caveat}: {n:,}" for caveat, n in counts.items()]
+
+    return Table(file, digest, header, rows, ".", derived, notes)
+
+
+def _repetitions(records: Iterable[tuple[int, Mapping[str, str] | UnreadRow]]) -> tuple[set[int], set[int]]:
+    """Return the rows that repeat a run, and those with a further run of a job.
+
+    Exports of adjacent periods both list a job that spans their boundary. The longer record is the later one.
+    """
+    runs: dict[tuple[str, ...], list[tuple[int, str, bool, int]]] = {}
+    for number, record in records:
+        if isinstance(record, UnreadRow) or record.get("Start") in _NO_TIME:
+            continue
+        if (name := _first(record, _IDS)) and "." not in name:
+            elapsed = _first(record, ("ElapsedRaw", "Elapsed"))
+            key = record.get("Cluster", ""), name, record["Submit"], record.get("Start", "")
+            runs.setdefault(key, []).append((len(elapsed), elapsed, not _is_running(record), number))
+    repeated = {row[-1] for rows in runs.values() for row in sorted(rows)[:-1]}
+    first_runs = {key[:2]: key for key in reversed(runs)}
+    return repeated, {max(rows)[-1] for key, rows in runs.items() if first_runs[key[:2]] != key}
+
+
+def _is_running(record: Mapping[str, str]) -> bool:
+    return record.get("End") in _NO_TIME or record.get("State") in ("RUNNING", "SUSPENDED")
+
+
+def _caveats(record: Mapping[str, str], *, is_rerun: bool) -> Iterator[str]:
+    """Yield what a job's record says and the replay ignores."""
+    if is_rerun:
+        yield "further runs with the same job id, as after a requeue, which count as separate jobs"
+    if "+" in record.get("JobID", ""):
+        yield "components of heterogeneous jobs, which start independently"
+    if _is_running(record) and _first(record, ("ElapsedRaw", "Elapsed")):
+        yield "jobs that had not ended, which run for their time so far"
+    if record.get("Eligible", "") not in _NO_TIME and record.get("Eligible", "") > record["Submit"]:
+        yield "jobs that were held or had dependencies, which only columns: {arrival: Eligible} delays"
+    yield from (
+        f"jobs whose {field} field is ignored"
+        for field in ("Constraints", "Reservation")
+        if record.get(field)
+    )
+    names = sorted(_tres(record).keys() - _READ_TRES)
+    if any(name.startswith("gres/gpu:") for name in names):
+        yield "jobs with a type of GPU, which may get any type"
+    yield from (f"jobs whose {name[:40]} is ignored" for name in names if not name.startswith("gres/gpu:"))
 
 
 def _records(lines: Iterable[tuple[int, str]], n_fields: int) -> Iterator[tuple[int, list[str]]]:
@@ -114,10 +215,7 @@ def _aligned(fields: Sequence[str], cells: Sequence[str]) -> dict[str, str] | No
     return record
 
 
-def _job(fields: Sequence[str], cells: Sequence[str]) -> dict[str, Cell] | UnreadRow:
-    record = _aligned(fields, cells)
-    if record is None:
-        return UnreadRow(f"has {len(cells)} cells but the header has {len(fields)}")
+def _job(record: Mapping[str, str]) -> dict[str, Cell] | UnreadRow:
     if "." in (name := _first(record, _IDS)):
         return UnreadRow("job steps", is_invalid=False)
     elapsed = _first(record, ("ElapsedRaw", "Elapsed"))
@@ -148,10 +246,28 @@ def _first(record: Mapping[str, str], fields: Iterable[str]) -> str:
     return next(filter(None, map(record.get, fields)), "")
 
 
+def _nodes(record: Mapping[str, str], tres: Mapping[str, str]) -> int:
+    return max(1, int(_amount(tres.get("node") or _first(record, _NODES))))
+
+
+def _tres(record: Mapping[str, str]) -> dict[str, str]:
+    """Return a job's trackable resources, and the generic ones that only the older GRES fields list."""
+    tres = dict(item.partition("=")[::2] for item in _first(record, _TRES).split(","))
+    tracked = {name.partition(":")[0] for name in tres}
+    for item in re.sub(r"\(.*?\)", "", _first(record, _GRES)).split(","):
+        if match := _GRES_ITEM.fullmatch(item):
+            name = f"gres/{match[2].replace(_GPU_ID, 'gpu')}"
+            is_total = record.get("AllocGRES") or match[1] == "JOB"  # a request is for each node
+            amount = _amount(match[3] or "1") * (1 if is_total else _nodes(record, tres))
+            if amount and name.partition(":")[0] not in tracked:
+                tres[name] = str(amount + _amount(tres.get(name, "")))
+    return tres
+
+
 def _resources(record: Mapping[str, str]) -> dict[str, Cell]:
     """Return a job's totals, and a pod for each node."""
-    tres = dict(item.partition("=")[::2] for item in _first(record, _TRES).split(","))
-    nodes = max(1, int(_amount(tres.get("node") or _first(record, _NODES))))
+    tres = _tres(record)
+    nodes = _nodes(record, tres)
     cpus = _amount(tres.get("cpu") or _first(record, _CPUS))
     memory_text = tres.get("mem") or record.get("ReqMem", "")
     # Before Slurm 21.08, ReqMem is for each CPU or each node.

@@ -36,6 +36,8 @@ class Table:
         What the format implies about the decimal mark (`cells.number`).
     job_columns : sequence of str
         For a batch system's log, the only columns that are read by default. Its requests are totals.
+    notes : callable
+        Returns what a replay ignores of the rows with some numbers, once they have been read.
     """
 
     file: str
@@ -44,6 +46,7 @@ class Table:
     rows: Callable[[Sequence[int]], Iterator[tuple[int, Sequence[Cell] | UnreadRow]]]
     decimal: str = ""
     job_columns: Sequence[str] = ()
+    notes: Callable[[Sequence[int]], list[str]] = lambda _: []
 
     def column(self, name: str) -> str:
         """Return the header's spelling of a name. Case matters only between columns that differ in it."""

@@ -47,12 +47,18 @@ def open_table(path: Path, likely_columns: Sequence[str], header: Sequence[str] 
 
     if swf.is_swf(lines()):
         return swf.open_swf(file, digest, lines, header)
+    top = list(islice((line for line in lines() if not line[1].startswith("#")), HEADING_WITHIN))
+    if header:
+        headings = [(top[0][0] - 1, sacct.named_fields(header, [text for _, text in top]))] if top else []
+    else:
+        headings = [(number, sacct.fields_of(text)) for number, text in top]
+    number, fields = next((each for each in headings if each[1]), (0, []))
+    if fields:
+        return sacct.open_sacct(file, digest, fields, lambda: islice(lines(), number, None))
     start, delimiter = _first_line(lines, [column_name(name) for name in likely_columns], header)
-    number, first = next(islice(lines(), start, None), (0, ""))
+    _, first = next(islice(lines(), start, None), (0, ""))
     if first.lstrip().startswith(("{", "[")) and not header and path.suffix.lower() != ".csv":
         raise InputError(file, "", "", f"is JSON, not a table; {_OTHER_FORMATS}")
-    if not header and (fields := sacct.fields_of(first)):
-        return sacct.open_sacct(file, digest, fields, lambda: islice(lines(), number, None))
     records = partial(_records, file, lines, start, delimiter)
     names = [name.strip() for name in header or next(records(), (0, []))[1]]
     if names:

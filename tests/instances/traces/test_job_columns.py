@@ -306,3 +306,56 @@ def test_limit_on_pods_counts_all_streams(tmp_path):
         with_load(scenario, 2)
     with pytest.raises(InputError, match="rate: must be less than 1e12"):
         load_scenario(write_scenario(tmp_path, stream("a", 10**12, 60), duration=60))
+
+
+SUBMIT = "2026-03-01T08:00:00"
+
+
+def test_sacct_header_is_found_above_a_partition_named_gpu(tmp_path):
+    text = f"JobID|Partition|Submit|ElapsedRaw|NCPUS\n1|gpu|{SUBMIT}|5|2\n"
+    assert shapes_of(load(tmp_path, text)) == [(1, {"cpu": 2000})]
+
+
+@pytest.mark.parametrize("end", ["", "|"])
+def test_sacct_without_a_header(tmp_path, end):
+    text = f"1|{SUBMIT}|00:00:05|cpu=4,node=2{end}\n"
+    scenario = load(tmp_path, text, header=["jobid", "Submit", "elapsed", "alloctres"])
+    assert shapes_of(scenario) == [(2, {"cpu": 2000})]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_joined_sacct_exports_keep_the_complete_record(tmp_path, order):
+    exports = [f"JobID|Submit|Elapsed|NCPUS\n1|{SUBMIT}|{time}|1\n" for time in ("23:00:00", "1-00:00:00")]
+    assert times_of(load(tmp_path, "".join(exports[::order]))) == [(0, 86400)]
+
+
+@pytest.mark.parametrize(
+    "fields, cells, of_pod",
+    [
+        ("AllocGRES", "gpu:4", 2),
+        ("AllocGRES", "7696487:2", 1),
+        ("AllocGRES", "gpu:k80:1,gpu:v100:1(IDX:0,1)", 1),
+        ("ReqGRES", "gpu:2", 2),
+        ("ReqGRES", "gpu", 1),
+        ("AllocTRES|AllocGRES", "gres/gpu=2|gpu:2", 1),
+    ],
+)
+def test_sacct_reads_gpus_from_gres(tmp_path, fields, cells, of_pod):
+    text = f"Submit|ElapsedRaw|NNodes|{fields}\n{SUBMIT}|5|2|{cells}\n"
+    assert shapes_of(load(tmp_path, text)) == [(2, {GPU: of_pod})]
+
+
+@pytest.mark.parametrize(
+    "field, plain, special, note",
+    [
+        ("JobID", "1", "2+0", "heterogeneous"),
+        ("AllocTRES", "cpu=1", "cpu=1,license/matlab=1", "license/matlab is ignored"),
+        ("AllocGRES", "gpu:1", "gpu:a100:1", "type of GPU"),
+        ("Eligible", SUBMIT, "2026-03-02T08:00:00", "dependencies"),
+        ("State", "COMPLETED", "RUNNING", "had not ended"),
+        ("Constraints", "", "avx", "Constraints"),
+    ],
+)
+def test_sacct_notes_what_a_replay_ignores(tmp_path, field, plain, special, note):
+    text = f"Submit|ElapsedRaw|NCPUS|{field}\n{SUBMIT}|5|1|{plain}\n{SUBMIT}|5|1|{special}\n"
+    assert [each[-3:] for each in load(tmp_path, text).notes[1:] if note in each] == [": 1"]
