@@ -60,6 +60,7 @@ _WORDS: Final = {
         )
         for name in _STATISTICS
     },
+    "waitMaxSeconds": ("longest wait", "seconds"),
     "violations": ("PDB violations", ""),
     "evicted": ("pods evicted", ""),
     "makespanSeconds": ("makespan", "seconds"),
@@ -86,13 +87,13 @@ def is_share(name: str) -> bool:
     return name not in _BY_RESOURCE and base_name(name) in _BY_RESOURCE
 
 
-def description_of(name: str) -> str:
-    """Return a measure in words, with its unit. A user's tier keeps its name."""
+def description_of(name: str) -> tuple[str, str]:
+    """Return a measure in words, and its unit. A user's tier keeps its name."""
     kind = base_name(name)
     if kind not in _WORDS:
-        return name
+        return name, ""
     words, unit = _WORDS[kind]
-    return ", ".join(filter(None, (words, name[len(kind) + 1 : -1]))) + (f" ({unit})" if unit else "")
+    return ", ".join(filter(None, (words, name[len(kind) + 1 : -1]))), unit
 
 
 def measures(summary: Mapping[str, Any]) -> list[Measure]:

@@ -11,6 +11,7 @@ from ..models.results.study_report import FailedRun, StudyReport
 from ..models.results.study_row import conditions_in
 from ..models.tiers import base_name
 from .folder import StudyContents, StudyFolder
+from .measures import KNOWS_RUN_TIMES
 from .results import Result, paired_with_best, results_of, without_repetitions
 from .statistics.bootstrap import Bootstrap
 from .statistics.contests import contests
@@ -87,6 +88,7 @@ def statistics_of(
             *_notes(results),
             *(f"{row.instance}: {row.notes}" for row in skipped),
         ),
+        simulated=bool(simulated),
         outdated=is_outdated,
         extensions=tuple(
             dict.fromkeys(name for each in results for name in (each.first_row.extensions or "").splitlines())
@@ -130,11 +132,16 @@ def _full_names(pattern: str, results: list[Result]) -> list[str]:
 def _notes(results: list[Result]) -> tuple[str, ...]:
     """Return the notes on the runs. Those that differ only in a final count or reason appear once."""
     notes: dict[str, list[str]] = {}
+    informed: dict[str, None] = {}
     for result in results:
         row = result.first_row
         for note in (row.notes or "").splitlines():
+            if note == KNOWS_RUN_TIMES:
+                informed[row.scheduler] = None
+                continue
             notes.setdefault(note.rpartition(": ")[0] or note, []).append(f"{row.instance}: {note}")
-    return tuple(
+    knowing = (f"schedulers that know the exact run times: {', '.join(informed)}",) if informed else ()
+    return knowing + tuple(
         first + (f" (and {len(others)} more like it)" if others else "") for first, *others in notes.values()
     )
 

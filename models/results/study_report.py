@@ -332,6 +332,7 @@ class StudyReport(DocumentModel):
     tier: str | None = None
     tiers: tuple[str, ...] = ()
     outdated: bool = False
+    simulated: bool = False  # whether any instance is a scenario
     matchups: tuple[Matchup, ...] = ()
     shares: tuple[GreedyShare, ...]
     gaps: tuple[TierGap, ...]

@@ -19,9 +19,10 @@ _COLOURS: Final = ("#d55e00", "#0072b2", "#009e73", "#cc79a7", "#e69f00", "#56b4
 _MARKERS: Final = "os^Dv*PX"
 _DASHES: Final = ("-", "--", "-.", ":")
 _MAX_TICKS: Final = 7
+_MAX_TICK_CHARACTERS: Final = 28
 _LOG_SCALE_RATIO: Final = 8
 """An axis is logarithmic if its largest value is at least this multiple of its smallest."""
-MAX_PANELS: Final = 30
+MAX_PANELS: Final = 36
 
 
 def line_style(number: int) -> dict[str, Any]:
@@ -70,6 +71,14 @@ def time_unit(seconds: float) -> tuple[str, int]:
     """Return the name and the seconds of the unit that suits a time."""
     units = (("days", 86400), ("hours", 3600), ("minutes", 60))
     return next((unit for unit in units if seconds >= 3 * unit[1]), ("seconds", 1))
+
+
+def slant_long_ticks(axes: Axes) -> None:
+    """Rotate horizontal labels that would overlap, so that each ends under its own tick."""
+    labels = axes.get_xticklabels()
+    if len(labels) * max((len(label.get_text()) for label in labels), default=0) > _MAX_TICK_CHARACTERS:
+        for label in labels:
+            label.set(rotation=35, horizontalalignment="right", rotation_mode="anchor", fontsize=9)
 
 
 def place_ticks(axes: Axes, values: Sequence[str]) -> dict[str, float]:

@@ -10,8 +10,8 @@ from textwrap import fill
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import KubestowError
-from ...studies.measures import description_of, is_share
-from ..studies.value_tables import custom_tiers, featured_values
+from ...studies.measures import description_of
+from ..studies.value_tables import baseline_names, custom_tiers, featured_values
 from .images import new_figure
 from .study_styles import (
     MAX_PANELS,
@@ -20,6 +20,8 @@ from .study_styles import (
     place_ticks,
     scheduler_legend,
     scheduler_styles,
+    slant_long_ticks,
+    time_unit,
 )
 
 if TYPE_CHECKING:
@@ -28,7 +30,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
     from matplotlib.figure import Figure
 
-    from ...models.results.study_report import StudyReport, TierValue
+    from ...models.results.study_report import Difference, StudyReport, TierValue
 
 _BOUND: Final[Mapping[str, Any]] = {"color": "#777777", "linestyle": ":", "marker": "_", "markersize": 14}
 
@@ -59,7 +61,7 @@ def panels_of(
 
 
 def values(report: StudyReport, parameter: str | None = None) -> Figure:
-    """Draw each arm's mean and interval, against a swept parameter if the family has one."""
+    """Draw each arm's mean, and below it its paired differences, against any swept parameter."""
     panels = panels_of(report, parameter)
     if not panels:
         raise KubestowError("--figure values: no run has a tier with a value")
@@ -70,28 +72,70 @@ def values(report: StudyReport, parameter: str | None = None) -> Figure:
         )
     columns = 2 if len(panels) == 4 else min(3, len(panels))
     rows = math.ceil(len(panels) / columns)
-    figure = new_figure(width=max(4.8, 3.2 * columns), height=0.7 + 2.5 * rows)
-    names, is_simulated = _arm_names(report), any(item.tier == "nodeHours" for item in report.values)
-    styles = scheduler_styles(names.values())
-    for number, ((tier, title, axis), items) in enumerate(panels.items(), start=1):
-        axes = figure.add_subplot(rows, columns, number)
-        _plot_means(axes, items, axis, names, styles)
+    names = _arm_names(report)
+    styles, comparisons = scheduler_styles(names.values()), _comparisons(report)
+    heights = [2.3, *[1.9] * len(comparisons)]
+    figure = new_figure(width=max(4.8, 3.3 * columns), height=0.7 + (0.3 + sum(heights)) * rows)
+    grid = figure.add_gridspec(rows * len(heights), columns, height_ratios=heights * rows)
+    for number, ((tier, title, axis), items) in enumerate(panels.items()):
+        row, column = len(heights) * (number // columns), number % columns
+        words, unit, size = _quantity(report, tier)
+        axes = figure.add_subplot(grid[row, column])
         axes.set_title(" ".join(title.split()), fontsize=9)
-        axes.set_xlabel(axis)
+        lines = _lines(axes, items, axis, names, styles)
+        for name, line in lines.items():
+            _plot_intervals(axes, line, size, styles[name])
+            _plot_bounds_and_failures(axes, line, size, styles[name])
         better = "higher" if items[0].sense == "max" else "lower"
-        axes.set_ylabel(f"{_axis_title(tier, is_simulated)}\n({better} is better)", fontsize=9)
-        include_zero(axes)
-        axes.grid(axis="y", color="#e4e4e4")
-        axes.ticklabel_format(axis="y", useOffset=False)
-        if is_share(tier):
-            axes.yaxis.set_major_formatter(lambda share, _: f"{100 * share:g}")
+        _label_values(axes, f"{fill(words + unit, width=24, break_long_words=False)}\n({better} is better)")
+        for offset, (baseline, differences) in enumerate(comparisons.items(), start=1):
+            if not any(_key(item) in differences for item in items):
+                continue
+            axes.tick_params(labelbottom=False)
+            axes = figure.add_subplot(grid[row + offset, column], sharex=axes)
+            axes.axhline(0, color="#777777", linewidth=0.8)
+            for name, line in lines.items():
+                paired = {x: differences[_key(item)] for x, item in line.items() if _key(item) in differences}
+                _plot_intervals(axes, paired, size, styles[name])
+            _label_values(
+                axes, "paired difference\n" + fill(f"from {baseline}{unit.replace('%', 'points')}", 20)
+            )
+        axes.set_xlabel(axis)
+        slant_long_ticks(axes)
+    figure.align_ylabels()
     has_bound = any(item.bound is not None for items in panels.values() for item in items)
     scheduler_legend(figure, {**styles, **({"bound": _BOUND} if has_bound else {})})
     return figure
 
 
-def _axis_title(tier: str, is_simulated: bool) -> str:
-    return fill(description_of(tier) if is_simulated else tier, width=34, break_long_words=False)
+def _quantity(report: StudyReport, tier: str) -> tuple[str, str, float]:
+    """Return a tier's words, its unit in brackets if it has one, and the size of that unit."""
+    words, unit = description_of(tier) if report.simulated else (tier, "")
+    size: float = 0.01 if unit == "%" else 1
+    if unit == "seconds":
+        unit, size = time_unit(max(item.mean or 0 for item in report.values if item.tier == tier))
+    return words, f" ({unit})" if unit else "", size
+
+
+def _label_values(axes: Axes, label: str) -> None:
+    axes.set_ylabel(label, fontsize=9)
+    include_zero(axes)
+    axes.grid(axis="y", color="#e4e4e4")
+    axes.ticklabel_format(axis="y", useOffset=False, style="plain")
+    if axes.dataLim.y0 == axes.dataLim.y1 == 0:
+        axes.set_yticks([0])
+
+
+def _key(item: TierValue | Difference) -> tuple[str, ...]:
+    return item.tier, item.family, item.scheduler, item.variant
+
+
+def _comparisons(report: StudyReport) -> dict[str, dict[tuple[str, ...], Difference]]:
+    """Return the paired differences by the name of their baseline: one arm, or a scheduler and a variant."""
+    comparisons: dict[str, dict[tuple[str, ...], Difference]] = {}
+    for each, name in zip(report.differences, baseline_names(report.differences), strict=True):
+        comparisons.setdefault(name, {})[_key(each)] = each
+    return comparisons
 
 
 def _arm_names(report: StudyReport) -> dict[tuple[str, str], str]:
@@ -101,37 +145,46 @@ def _arm_names(report: StudyReport) -> dict[tuple[str, str], str]:
     return {arm: "/".join(arm[k] for k in varying) for arm in arms}
 
 
-def _plot_means(
+def _lines(
     axes: Axes,
     items: Sequence[TierValue],
     axis: str,
     names: Mapping[tuple[str, str], str],
     styles: Mapping[str, Mapping[str, Any]],
-) -> None:
-    """Draw one panel. Without a swept parameter, the arms are side by side."""
+) -> dict[str, dict[float, TierValue]]:
+    """Set the ticks, and return each arm's values by position. Without an `axis`, arms are side by side."""
     if axis:
         ticks = place_ticks(axes, list(dict.fromkeys(item.axes[axis] for item in items)))
     else:
         ticks = {name: float(number) for number, name in enumerate(styles)}
-        axes.set_xticks(list(ticks.values()), list(ticks), rotation=30 if len(ticks) > 3 else 0)
+        axes.set_xticks(list(ticks.values()), list(ticks))
         axes.set_xlim(-0.5, len(ticks) - 0.5)
-    for name, style in styles.items():
-        by_position = {
-            ticks[i.axes[axis] if axis else name]: i for i in items if names[i.scheduler, i.variant] == name
-        }
-        positions = sorted(by_position)
-        line = [by_position[x] for x in positions]
-        points = [(math.nan if item.mean is None else item.mean, item.low, item.high) for item in line]
-        if any(item.mean is not None for item in line):
-            axes.errorbar(positions, [mean for mean, _, _ in points], error_bars(points), capsize=3, **style)
-        if any(item.bound is not None for item in line):
-            axes.plot(positions, [math.nan if item.bound is None else item.bound for item in line], **_BOUND)
-        for x, item in by_position.items():
-            if item.failed:
-                at, frame = (0.02, ("data", "axes fraction")) if item.mean is None else (item.mean, "data")
-                placement: dict[str, Any] = {
-                    "xycoords": frame,
-                    "xytext": (4, 4),
-                    "textcoords": "offset points",
-                }
-                axes.annotate(f"{item.failed} failed", (x, at), color=style["color"], fontsize=7, **placement)
+    lines: dict[str, dict[float, TierValue]] = {name: {} for name in styles}
+    for item in items:
+        name = names[item.scheduler, item.variant]
+        lines[name][ticks[item.axes[axis] if axis else name]] = item
+    return {name: {x: line[x] for x in sorted(line)} for name, line in lines.items()}
+
+
+def _plot_intervals(
+    axes: Axes, line: Mapping[float, TierValue | Difference], unit: float, style: Mapping[str, Any]
+) -> None:
+    if any(item.mean is not None for item in line.values()):
+        points = [
+            (math.nan if item.mean is None else item.mean, item.low, item.high) for item in line.values()
+        ]
+        bars = [[length / unit for length in side] for side in error_bars(points)]
+        axes.errorbar(list(line), [mean / unit for mean, _, _ in points], bars, capsize=3, **style)
+
+
+def _plot_bounds_and_failures(
+    axes: Axes, line: Mapping[float, TierValue], unit: float, style: Mapping[str, Any]
+) -> None:
+    if any(item.bound is not None for item in line.values()):
+        bounds = [math.nan if item.bound is None else item.bound / unit for item in line.values()]
+        axes.plot(list(line), bounds, **_BOUND)
+    for x, item in line.items():
+        if item.failed:
+            y, frame = (0.02, ("data", "axes fraction")) if item.mean is None else (item.mean / unit, "data")
+            placement: dict[str, Any] = {"xycoords": frame, "xytext": (4, 4), "textcoords": "offset points"}
+            axes.annotate(f"{item.failed} failed", (x, y), color=style["color"], fontsize=7, **placement)

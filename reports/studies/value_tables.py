@@ -18,7 +18,14 @@ _MAX_DECIMALS: Final = 6
 
 _FEATURED: Final = (
     *LEVEL_KINDS,
-    *("pending", "waitMeanSeconds", "waitP99Seconds", "completionMeanSeconds", "slowdownMean"),
+    *(
+        "pending",
+        "waitMeanSeconds",
+        "waitMaxSeconds",
+        "waitP99Seconds",
+        "completionMeanSeconds",
+        "slowdownMean",
+    ),
     *("makespanSeconds", "downtimeSeconds", "lostWorkSeconds", "utilisation", "fragmentation", "nodeHours"),
 )
 """The built-in totals and measures that are shown unless others are asked for."""
@@ -99,7 +106,7 @@ def _value_table(items: Sequence[tuple[TierValue, Sequence[Difference]]]) -> Tab
         digits = min(max(decimals, -floor(log10(size)) if size else 0), _MAX_DECIMALS)
         return number(item.mean, digits), interval(item.low, item.high, digits)
 
-    baselines = {_baseline_name(each) for _, differences in items for each in differences}
+    baselines = set(baseline_names([each for _, differences in items for each in differences]))
     columns = (
         *("variant", "family", "scheduler", "n", "failed", "mean", "interval", "bound", "against"),
         *(f"minus {min(baselines)}" if len(baselines) == 1 else "difference", "interval", "W-T-L", "p"),
@@ -128,6 +135,13 @@ def _value_table(items: Sequence[tuple[TierValue, Sequence[Difference]]]) -> Tab
         [[row[k] for k in shown] for row in rows],
         text_columns=sum(k < 3 for k in shown),
     )
+
+
+def baseline_names(differences: Sequence[Difference]) -> list[str]:
+    """Name the baseline of each difference. If they all have the same, it has one name."""
+    names = [_baseline_name(each) for each in differences]
+    arms = {f"{each.baseline_scheduler}/{each.baseline_variant}" for each in differences}
+    return [*arms] * len(names) if len(arms) == 1 < len(set(names)) else names
 
 
 def _baseline_name(item: Difference) -> str:

@@ -1,7 +1,10 @@
 """Figures and tables of a study that sweeps two arguments, with awkward names."""
 
+import json
+
 import pytest
 from click.testing import CliRunner
+from support.builders.scenarios import table, write_scenario
 
 import kubestow as ks
 from kubestow.cli import main
@@ -9,6 +12,7 @@ from kubestow.models.errors import KubestowError
 from kubestow.reports.plots.images import render_figure
 from kubestow.reports.plots.studies import figure_of
 from kubestow.reports.studies.formats import statistics_latex, statistics_markdown
+from kubestow.studies.report import report_of
 
 pytestmark = pytest.mark.slow
 
@@ -71,3 +75,22 @@ def test_pdf_embeds_truetype_fonts(report):
 def test_line_break_in_name_does_not_split_row(report):
     assert "| two lines nodes=3 " in statistics_markdown(report)
     assert "& two lines nodes=3 " in statistics_latex(report)
+
+
+def test_selected_measure_has_words_units_and_paired_differences(tmp_path):
+    jobs = table(tmp_path, "arrival,duration,cpu\n0,36000,4\n1,36000,4\n2,3600,4")
+    schedulers = ["greedy", "fifo", "shortest-first", "easy-backfill"]
+    study = {"instances": [{"scenario": str(write_scenario(tmp_path, jobs))}], "schedulers": schedulers}
+    (tmp_path / "study.yaml").write_text(json.dumps(study))
+    CliRunner().invoke(main, f"study {tmp_path}/study.yaml --into {tmp_path}/out --rows csv --workers 1")
+    report = report_of(tmp_path / "out", tier="waitMeanSeconds", baseline="fifo")
+    assert "schedulers that know the exact run times: shortest-first, easy-backfill" in report.notes
+    means, differences = figure_of(report, "values").axes
+    assert means.get_ylabel() == "mean wait (hours)\n(lower is better)"
+    assert "fifo (hours)" in differences.get_ylabel()
+    labels = differences.get_xticklabels()
+    assert [(label.get_text(), label.get_ha()) for label in labels] == [
+        (name, "right") for name in schedulers
+    ]
+    points = dict(bars.lines[0].get_xydata()[0] for bars in differences.containers)
+    assert (points[2], points[3]) == (pytest.approx(-3), 0)

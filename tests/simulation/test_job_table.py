@@ -69,13 +69,13 @@ def test_unfinished_jobs_keep_the_distribution_below_100_percent(scenario, tmp_p
 
 
 @pytest.mark.parametrize(
-    "measure, words",
+    "measure, words, unit",
     [
-        ("waitMeanSeconds", "mean wait (seconds)"),
-        ("completionP99Seconds[team=x]", "99th percentile of completion time, team=x (seconds)"),
-        ("utilisation[cpu]", "utilisation, cpu (%)"),
-        ("power", "power"),
+        ("waitMeanSeconds", "mean wait", "seconds"),
+        ("completionP99Seconds[team=x]", "99th percentile of completion time, team=x", "seconds"),
+        ("utilisation[cpu]", "utilisation, cpu", "%"),
+        ("power", "power", ""),
     ],
 )
-def test_an_axis_names_a_measure_in_words_with_its_unit(measure, words):
-    assert description_of(measure) == words
+def test_an_axis_names_a_measure_in_words_with_its_unit(measure, words, unit):
+    assert description_of(measure) == (words, unit)

@@ -88,7 +88,7 @@ def test_tables_show_the_difference_between_variants():
 
 @pytest.mark.slow
 def test_variants_share_a_panel():
-    [axes] = figure_of(four_arms(), "values").axes
+    _, _, axes = figure_of(four_arms(), "values").axes
     assert [label.get_text() for label in axes.get_xticklabels()] == [
         "greedy/a",
         "mine/a",

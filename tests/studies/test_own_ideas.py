@@ -99,8 +99,8 @@ def test_file_and_python_give_the_same_statistics_for_an_own_tier():
     assert latex.count(r"\begin{table}") == 2  # the tier, and the failed runs
     assert r"hall pods=4 & optimal & 2 &  & 2.50 & -3.85 to 8.85 & 2.50 & -2.00" in latex
     assert latex.splitlines()[1:] == studied.tables("latex", tier="onGrid").splitlines()[1:]
-    [axes] = figure_of(stored, "values").axes
-    assert (axes.get_xlabel(), axes.get_ylabel()) == ("pods", "onGrid\n(lower is better)")
+    axes, differences = figure_of(stored, "values").axes
+    assert (differences.get_xlabel(), axes.get_ylabel()) == ("pods", "onGrid\n(lower is better)")
     assert [bars.lines[0].get_ydata().tolist() for bars in axes.containers] == [[2.5, 4.5], [0.5, 2.5]]
     assert [axes.get_xlabel().split()[3] for axes in figure_of(stored, "gaps").axes] == [
         "scheduled[priority=0],",

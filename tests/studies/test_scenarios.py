@@ -132,7 +132,8 @@ def test_own_scheduler_is_simulated_on_dask():
     wins = {item.first: item.wins - item.losses for item in report.matchups if item.second == "greedy"}
     assert wins == {"first_fit": 1, "broken": -1}
     assert [axes.get_ylabel() for axes in figure_of(report, "values").axes] == [
-        "nodesUsed\n(lower is better)"
+        "nodesUsed\n(lower is better)",
+        "paired difference\nfrom greedy",
     ]
 
 
