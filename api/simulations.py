@@ -36,11 +36,13 @@ from ..simulation.job_table import job_rows
 from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_string
-from .clusters import disabled_plugin_notes, release, with_release
+from .clusters import Cluster, disabled_plugin_notes, release, weighted, with_release
 from .notes import dict_with_notes, merged_conditions
 from .results import Simulated
+from .search import search_options
 
 if TYPE_CHECKING:
+    from ..models.eviction_limits import EvictionLimits
     from ..models.inputs.placements import Placements
     from ..models.plan import Plan
     from ..simulation.engine import Simulation
@@ -63,6 +65,12 @@ def simulate(
     metrics: str | Path | None = None,
     show_progress: bool = False,
     jobs: str | Path | None = None,
+    weight_by: str | None = None,
+    prefer: str = "none",
+    limits: EvictionLimits | None = None,
+    methods: Sequence[str] | None = None,
+    time_limit: float | None = None,
+    work_limit: float | None = None,
 ) -> Simulated:
     """Simulate a cluster over time (docs/simulate.md).
 
@@ -84,7 +92,21 @@ def simulate(
         Write progress to stderr.
     jobs : str or Path, optional
         A `.csv` or `.parquet` file to write, with a row for each scheduler and job.
+    weight_by, prefer, limits, methods
+        As in `solve`, for each round. Greedy applies `limits` to each preemption.
+    time_limit, work_limit : float, optional
+        The limit of each search. `time_limit` replaces the scenario's `scheduler.optimal.budget`.
     """
+    search = {
+        "prefer": prefer,
+        "limits": limits,
+        "methods": methods,
+        "time_limit": time_limit,
+        "work_limit": work_limit,
+    }
+    options = search_options(
+        {key: value for key, value in search.items() if value is not None}, one_round=True
+    )
     schedulers = _schedulers(scheduler)
     files = {name: path for name, path in (("log", log), ("metrics", metrics), ("jobs", jobs)) if path}
     for (one, path), (other, other_path) in combinations(files.items(), 2):
@@ -101,13 +123,16 @@ def simulate(
         scenario = read_scenario(str(scenario), kube_version, feature_gates, target)
     elif live:
         raise KubestowError("live: requires a scenario's file or name, not a loaded Scenario")
+    snapshot = weighted(Cluster(options.applied_to(scenario.snapshot)), weight_by).snapshot
+    delays = replace(scenario.delays, time_limit_seconds=time_limit or scenario.delays.time_limit_seconds)
+    scenario = replace(scenario, snapshot=snapshot, delays=delays)
     with ExitStack() as stack:
         log_file = None if log is None else stack.enter_context(output_file(str(log)))
         metrics_file = None if metrics is None else stack.enter_context(output_file(str(metrics)))
         jobs_file = None if jobs is None else stack.enter_context(output_file(str(jobs)))
         name_in_log = len(schedulers) > 1
         runs = {
-            name: _run(simulation_of(scenario, each), name, log_file, name_in_log, show_progress)
+            name: _run(simulation_of(scenario, each, options), name, log_file, name_in_log, show_progress)
             for name, each in schedulers.items()
         }
         if metrics_file is not None:

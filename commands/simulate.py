@@ -15,11 +15,18 @@ from .inputs import (
     detected_version_option,
     gates_option,
     harmless_option,
+    limit_options,
     log_loaded,
+    methods_option,
     names_or_files,
+    prefer_option,
+    read_search_options,
+    weight_option,
+    work_limit_option,
     write_notes,
 )
 from .live import live_options, reject_options_without_live, target_of
+from .options import Duration
 from .plugin import is_kubectl_plugin
 from .printing import Printing, printing
 from .stderr import is_quiet, progress_display
@@ -100,6 +107,17 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
     type=click.Path(dir_okay=False),
     help="Plot the distribution of completion times: .svg, .png or .pdf.",
 )
+@weight_option
+@prefer_option
+@limit_options
+@methods_option
+@click.option(
+    "--time-limit",
+    type=Duration(),
+    metavar="DURATION",
+    help="Limit each search.  [default: for a round, the scenario's scheduler.optimal.budget]",
+)
+@work_limit_option
 @harmless_option
 @gates_option
 @detected_version_option
@@ -128,7 +146,7 @@ def simulate(
     from ..instances import scenarios
     from ..models.output_file import require_writable
 
-    schedulers = _schedulers(scheduler)
+    schedulers, search = _schedulers(scheduler), read_search_options(cli_options)
     if scenario is None and is_kubectl_plugin():
         raise click.UsageError("specify a SCENARIO; `kubectl kubestow instances` lists some")
     reject_options_without_live(cli_options)
@@ -152,7 +170,18 @@ def simulate(
     write_notes(loaded.name, loaded.snapshot.notes)
     log_loaded(loaded.snapshot)
     result = simulations.simulate(
-        loaded, scheduler=schedulers, log=log, metrics=metrics, jobs=jobs, show_progress=not is_quiet()
+        loaded,
+        scheduler=schedulers,
+        log=log,
+        metrics=metrics,
+        jobs=jobs,
+        show_progress=not is_quiet(),
+        weight_by=cli_options["weight_by"],
+        prefer=search.prefer,
+        limits=search.limits,
+        methods=search.methods,
+        time_limit=cli_options["time_limit"],
+        work_limit=search.work_limit,
     )
     printing.emit(result.dump(), result.report)
     if plot is not None:

@@ -88,6 +88,8 @@ class Snapshot:
         The keys of the pods that `--expand` created.
     weight_by : str
         The weight of placed pods: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
+    is_weight_checked : bool
+        Whether `weight_by` is valid even if nothing has it, as in one round of a simulation.
     ignored : mapping
         The number of objects of each unknown kind.
     ignored_pod_owners : frozenset of str
@@ -151,6 +153,7 @@ class Snapshot:
     kept: tuple[str, ...] = ()
     expanded: frozenset[str] = field(default=frozenset(), compare=False, kw_only=True)
     weight_by: str = ""
+    is_weight_checked: bool = field(default=False, compare=False, repr=False, kw_only=True)
     ignores_quotas: bool = False
     ignores_custom_tiers: bool = False
     original_templates: Mapping[tuple[str, str], PodTemplateSpec] = field(default_factory=dict)

@@ -76,7 +76,9 @@ def _random_jobs(stream: Arrivals, seeds: np.random.SeedSequence) -> Iterator[Ti
     while (gap := gaps.exponential() / stream.rate * SECOND) <= stream.duration - time:
         time += round(gap)
         kind = stream.kinds[thresholds[:-1].searchsorted(choices.random() * thresholds[-1], "right")]
-        yield TimedJob(time, "", kind.pod, _run_time(kind, run_times), kind.size, kind.topology_key)
+        yield TimedJob(
+            time, "", kind.pod, _run_time(kind, run_times), kind.size, kind.topology_key, kind.is_gang
+        )
 
 
 def _run_time(kind: ArrivalType, generator: np.random.Generator) -> int | None:

@@ -24,6 +24,7 @@ from ..framework.definitions.plugin_reads import has_unlisted_plugin
 from ..framework.definitions.profile import Profile, profiles_of
 from ..framework.definitions.releases import release_of
 from ..framework.dra.allocation import Allocation
+from ..framework.dra.index import device_index
 from ..framework.events.changes import identity
 from ..framework.events.objects import ObjectStore
 from ..framework.index.group_names import GroupName, group_name
@@ -477,6 +478,7 @@ class IndexUpdater:
         if not self.has_groups:
             snapshot, slot_pods = replace(snapshot, pod_groups=()), _without_groups(slot_pods)
         cluster = LiveCluster(replace(snapshot, pods=tuple(slot_pods)))
+        self._keep_devices(cluster)
         classify(cluster)
         state = LiveState(cluster)
         old_claims = self._state.claims if self._state is not None else None
@@ -495,6 +497,18 @@ class IndexUpdater:
         self._start_times_changed = False
         self._dirty_nodes = {}
         self._dirty_pods = {}
+
+    def _keep_devices(self, cluster: LiveCluster) -> None:
+        """Reuse the inventory of devices if it is the same, because each new claim causes a rebuild."""
+        if self._cluster is None or self._state is None or self._state.claims is None or self._dirty_nodes:
+            return
+        old, new = self._cluster.snapshot, cluster.snapshot
+        if self.has_custom_plugins or old.device_taint_rules or new.device_taint_rules:
+            return
+        before, after = device_index(self._cluster), device_index(cluster)
+        if before and after and old.resource_slices == new.resource_slices:
+            after.inventory = before.inventory
+            after.inventory.forget_selections()
 
     def _claim_exists(self, claim: str) -> bool:
         from ..models.kubernetes.resource_api import ResourceClaim

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from ..framework.events.changes import identity
 from ..models.kubernetes.annotations import RUNS_FOR
+from ..models.kubernetes.gpu_sharing import COUNTED_CLAIM
 from ..models.kubernetes.pod import Pod
 from ..models.lifecycle.daemons import belongs_to_node
 from ..models.lifecycle.owners import owner_key
@@ -53,6 +54,10 @@ class JobRecord:
         Its pending and running pods, by uid.
     on_stop : callable or None
         Called with the job and its other pods, if it loses a pod before it completes.
+    needs_devices : bool
+        Whether it claims devices, so that its requests do not tell whether it would fit.
+    first_task : JobRecord or None
+        If its job is no gang, each pod is a *task* with a record of its own, and this is the first of them.
     """
 
     name: str
@@ -81,6 +86,8 @@ class JobRecord:
     ended: int | None = None
     pods: dict[str, Pod] = field(default_factory=dict)
     on_stop: Callable[[JobRecord, list[Pod]], None] | None = None
+    needs_devices: bool = False
+    first_task: JobRecord | None = field(default=None, repr=False)
 
 
 class JobLedger:
@@ -132,6 +139,7 @@ class JobLedger:
         now, requests = self._clock.now, self._usage.requests(pod)
         labels = pod.metadata.labels
         job = JobRecord(name, now, pod.priority, labels, requests, size, duration, duration, resumes, now)
+        job.needs_devices = any(entry.name != COUNTED_CLAIM for entry in pod.spec.resource_claims)
         self._usage.start()
         self.records.append(job)
         return job
@@ -150,7 +158,8 @@ class JobLedger:
         """Record that a job has a pending pod, or will soon have one."""
         if job not in self._queued:
             self._queued.add(job)
-            self._usage.change_demand(job.requests, job.size, 1)
+            if not job.needs_devices:
+                self._usage.change_demand(job.requests, job.size, 1)
 
     def expect_restart(self, pod: Pod) -> None:
         """Record that a pod is about to be deleted because another pod of its workload was."""
@@ -212,7 +221,8 @@ class JobLedger:
     def _dequeue(self, job: JobRecord) -> None:
         if job in self._queued:
             self._queued.remove(job)
-            self._usage.change_demand(job.requests, job.size, -1)
+            if not job.needs_devices:
+                self._usage.change_demand(job.requests, job.size, -1)
 
     def _stop(self, job: JobRecord, pod: Pod) -> None:
         """End the current attempt of a job, given the last version of the first pod that stops."""

@@ -40,12 +40,24 @@ class JobRunner:
         """Create the pods of a job that arrives now."""
         job = job._replace(name=job.name or self._numbered(job.pod.metadata.name))
         key = f"{job.pod.namespace}/{job.name}"
+        if job.is_gang:
+            self._submit(key, job, on_eviction)
+            return
+        tasks = [
+            self._submit(key, job._replace(name=name, size=1), on_eviction)
+            for name in _pod_names(job, job.name)
+        ]
+        for task in tasks:
+            task.first_task = tasks[0]
+
+    def _submit(self, key: str, job: TimedJob, on_eviction: OnEviction) -> JobRecord:
         record = self._world.jobs.arrive(
             key, job.pod, job.size, job.runs_for, resumes=on_eviction == "resume"
         )
         if job.pod.metadata.controller is None:
             record.on_stop = partial(self._stopped, job, on_eviction)
         self._create(job, record, job.name)
+        return record
 
     def _numbered(self, prefix: str) -> str:
         self._next_number[prefix] += 1

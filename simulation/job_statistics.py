@@ -9,6 +9,7 @@ Source of the bounded slowdown: Feitelson et al., "Theory and Practice in Parall
 
 from collections import Counter
 from collections.abc import Sequence
+from dataclasses import replace
 from math import ceil
 from statistics import fmean
 from typing import Any, Final
@@ -50,14 +51,15 @@ def _label_name(label: str) -> str:
 
 def _statistics(world: World, jobs: Sequence[JobRecord], resources: Sequence[str]) -> dict[str, Any]:
     now, warm_up = world.clock.now, world.scenario.warm_up
-    arrived = [job for job in jobs if is_measured(job, warm_up)]
-    finite = [job for job in arrived if job.duration is not None]
     useful_time: Counter[str] = Counter()
     for job in jobs:
         is_running = job.is_placed and job.ended is None
         useful = job.useful + (max(0, now - max(job.since, warm_up)) if is_running else 0)
         for name, amount in job.requests:
             useful_time[name] += amount * job.size * useful
+    jobs = whole_jobs(jobs, now)
+    arrived = [job for job in jobs if is_measured(job, warm_up)]
+    finite = [job for job in arrived if job.duration is not None]
     makespan = max((_earliest_end(job, now) for job in finite), default=0) - (
         finite[0].arrival if finite else 0
     )
@@ -81,6 +83,27 @@ def _statistics(world: World, jobs: Sequence[JobRecord], resources: Sequence[str
         "lostWorkSeconds": round(sum(job.lost for job in jobs) / SECOND, 3),
         "utilisation": _shares(world, useful_time, resources),
     }
+
+
+def whole_jobs(records: Sequence[JobRecord], now: int) -> list[JobRecord]:
+    """Return one record for each job. One that is no gang has the state and times of its last task."""
+    jobs: dict[JobRecord, list[JobRecord]] = {}
+    for record in records:
+        jobs.setdefault(record.first_task or record, []).append(record)
+    return [_merged(tasks, now) if tasks[1:] else tasks[0] for tasks in jobs.values()]
+
+
+def _merged(tasks: Sequence[JobRecord], now: int) -> JobRecord:
+    last = max(tasks, key=lambda task: (_is_waiting(task), not task.is_completed, _earliest_end(task, now)))
+    starts = [task.first_placed for task in tasks if task.first_placed is not None]
+    return replace(
+        last,
+        size=len(tasks),
+        wait=last.wait + max(total_wait(task, now) for task in tasks) - total_wait(last, now),
+        first_placed=max(starts) if len(starts) == len(tasks) else None,
+        interruptions=sum(task.interruptions for task in tasks),
+        lost=sum(task.lost for task in tasks),
+    )
 
 
 def _is_waiting(job: JobRecord) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..framework.queue.clock import SECOND
-from .job_statistics import completion_time, is_measured, slowdown, total_wait
+from .job_statistics import completion_time, is_measured, slowdown, total_wait, whole_jobs
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 def job_rows(jobs: Sequence[JobRecord], end: int, warm_up: int) -> Iterator[dict[str, object]]:
     """Yield a row for each job of a run that ended at a time, in the order of arrival."""
-    for job in jobs:
+    for job in whole_jobs(jobs, end):
         is_finite = job.duration is not None
         yield {
             "job": job.name,

@@ -264,6 +264,12 @@ class Inventory:
         filled = [numbers + [-1] * (width - len(numbers)) for numbers in pools]
         return np.array(filled, dtype=np.int64).reshape(len(pools), width)
 
+    def forget_selections(self) -> None:
+        """Drop the matches that views cache by a selection's number, so that another index can use them."""
+        for view in self._views.values():
+            for key in [key for key in view.cache if isinstance(key, int)]:
+                del view.cache[key]
+
     def view(self, n: int) -> View:
         """Return the devices that node n can reach."""
         view = self._view_of_node.get(n)

@@ -10,7 +10,7 @@ from ...models.lifecycle.node_factory import HOST
 from ..generators.objects import manifest
 from ..manifests import parse_snapshot
 from ..parsing.files import read_files
-from ..traces.openb import summed_nodes
+from ..traces.openb import replay_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -89,7 +89,9 @@ def read_cluster(section: Section, folder: Path, locate: Callable[[str], str]) -
         raise section.error("instance", "cannot be combined with files or objects")
     nodes = [node for each in section.sections("nodes") for node in _equal_nodes(each)]
     if openb := section.text("openb", ""):
-        nodes += summed_nodes(folder / openb)
+        nodes += replay_nodes(
+            folder / openb, has_cards=section.choice("gpus", ("devices", "summed")) == "devices"
+        )
     section.close()
     if instance and nodes:
         raise section.error("nodes", "cannot be added to an instance")

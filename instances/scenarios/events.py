@@ -27,6 +27,7 @@ from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import as_pod_owner
 from ..parsing.one_object import object_in
 from ..size_limits import MAX_NODES, MAX_PODS, desired_pods
+from ..traces.openb import DRIVER, GPU_MILLI
 from ..what_if.references import has_kind_prefix
 from .job_fit import EmptyCluster
 from .job_tables import TableContext, read_job_table
@@ -75,13 +76,17 @@ def read_events(
     classes = (*SYSTEM_CLASSES, *snapshot.priority_classes, *added)
     nodes = [item for item in (*snapshot.nodes, *added) if isinstance(item, Node)]
     nodes += (group.template for group in node_groups for _ in range(min(group.max_size, MAX_NODES)))
+    drivers = {item.spec.driver for item in snapshot.resource_slices}
+    with_cards = {item.spec.node_name for item in snapshot.resource_slices if item.spec.driver == DRIVER}
     context = TableContext(
         folder,
         {item.name for item in classes if isinstance(item, PriorityClass)},
-        EmptyCluster(nodes if None in actions else (), is_fixed=not (groups or snapshot.resource_slices)),
+        EmptyCluster(nodes if None in actions else (), is_fixed=not (groups or drivers - {DRIVER})),
         is_open_ended,
         group_by,
         frame,
+        has_cards=bool(with_cards)
+        and all(node.name in with_cards for node in nodes if GPU_MILLI in node.status.allocatable),
     )
     events, n_pods = [], 0.0
     for section, action in zip(sections, actions, strict=True):

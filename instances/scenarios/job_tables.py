@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from functools import cache, partial
 from hashlib import sha256
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND, JobTable, TimedJob
@@ -18,9 +18,10 @@ from ..traces.job_pods import JobPods, openb_names
 from ..traces.job_rows import RowProblem, Rows
 from ..traces.job_times import MAX_TIME, UNIX_TIMES_FROM, check_serial_days, read_times
 from ..traces.job_window import read_where, read_window
+from ..traces.openb import GPU_MILLI, WHOLE_GPU
 from ..traces.tables import open_table
 from .job_summary import summary_of
-from .streams import read_on_eviction, read_template, require_no_controller
+from .streams import read_is_gang, read_on_eviction, read_template, require_no_controller
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -34,12 +35,15 @@ if TYPE_CHECKING:
     from ..traces.table import Table
     from .job_fit import EmptyCluster
 
+_MANY_CARDS: Final = 500
+
 
 @dataclass(frozen=True, slots=True)
 class TableContext:
     """What a table needs from its scenario, and the `notes` that it adds.
 
     An open-ended run lasts until all jobs have ended. `frame` is the table of the events that name no file.
+    With `has_cards`, openb's GPUs are devices.
     """
 
     folder: Path
@@ -48,6 +52,7 @@ class TableContext:
     is_open_ended: bool
     group_by: Sequence[str]
     frame: object
+    has_cards: bool
     notes: list[str] = field(default_factory=list)
 
 
@@ -62,6 +67,7 @@ class _Options:
     max_rows: int | None
     skips: bool
     splits: bool
+    is_gang: bool
 
 
 def read_job_table(section: Section, context: TableContext) -> JobTable:
@@ -77,6 +83,7 @@ def read_job_table(section: Section, context: TableContext) -> JobTable:
         section.parsed("rows", _row_count, None),
         section.flag("skipInvalid"),
         section.flag("split"),
+        read_is_gang(section),
     )
     on_eviction, sample = read_on_eviction(section, "restart"), section.number("sample", 1.0)
     jitter = section.duration("jitter", 0)
@@ -96,6 +103,15 @@ def read_job_table(section: Section, context: TableContext) -> JobTable:
     if not (columns.is_openb or table.job_columns):
         rows.notes += _unread_columns(table, {*names, *where})
     jobs = _read_jobs(rows, columns, window, options, context)
+    rows.notes += table.notes(rows.numbers)
+    if columns.is_openb and not context.has_cards:
+        rows.notes.append(
+            "GPU shares are summed on each node; only the nodes of cluster.openb can have cards"
+        )
+    elif columns.is_openb and context.cluster.resources[GPU_MILLI] > _MANY_CARDS * WHOLE_GPU:
+        rows.notes.append(
+            "packing shares on so many cards is slow; cluster.gpus: summed is faster, but looser"
+        )
     if sample < 1:
         rows.notes.append(
             f"sample: {sample:g} draws {sample * 100:g} % of the jobs, which lowers the load as much; "
@@ -140,7 +156,7 @@ def _read_jobs(
         check_serial_days(rows, times)
     selected, begin = _select(rows, times, window, options.max_rows)
     rows.keep(selected)
-    pods = JobPods(rows, columns, options.pod, context.priority_classes)
+    pods = JobPods(rows, columns, options.pod, context.priority_classes, on_cards=context.has_cards)
     timings = [(times.arrivals[k] or 0, times.run_times[k]) for k in selected]
     jobs = _jobs(rows, pods, timings, options, context)
     _report_problems(rows, has_jobs=bool(jobs), skips=options.skips)
@@ -185,7 +201,7 @@ def _jobs(
     context: TableContext,
 ) -> list[TimedJob]:
     """Return the jobs of the valid rows, and reject those that an open-ended run would wait for in vain."""
-    fitted = cache(partial(_fitted, pods, context.cluster, options.splits))
+    fitted = cache(partial(_fitted, pods, context.cluster, options))
     jobs: list[TimedJob] = []
     too_large: list[str] = []
     n_pods = n_split = 0
@@ -200,7 +216,9 @@ def _jobs(
         else:
             too_large += [f"row {rows.numbers[position]}: {shortage}"] if shortage else []
             arrival, run_time = timings[position]
-            jobs.append(TimedJob(arrival, pods.names[position], pod, run_time, size, topology_key))
+            jobs.append(
+                TimedJob(arrival, pods.names[position], pod, run_time, size, topology_key, options.is_gang)
+            )
             n_pods, n_split = n_pods + size, n_split + (size != shape.size)
             if n_pods > MAX_PODS:
                 message = (
@@ -218,14 +236,16 @@ def _jobs(
 
 
 def _fitted(
-    pods: JobPods, cluster: EmptyCluster, splits: bool, shape: JobShape, topology_key: str
+    pods: JobPods, cluster: EmptyCluster, options: _Options, shape: JobShape, topology_key: str
 ) -> tuple[Pod | RowProblem, int, str]:
     """Return a job's pod and size, and the reason and remedy if it can never run."""
-    pod = pods.template(shape)
-    if isinstance(pod, RowProblem) or not (shortage := cluster.shortage(pod, shape.size, topology_key)):
+    if topology_key and not options.is_gang:
+        return RowProblem("", "has a topologyKey, which applies only to gangs; remove gang: false"), 0, ""
+    pod, n_together = pods.template(shape), shape.size if options.is_gang else 1
+    if isinstance(pod, RowProblem) or not (shortage := cluster.shortage(pod, n_together, topology_key)):
         return pod, shape.size, ""
-    n_parts = cluster.fewest_parts(pod, pods.resources(shape), shape.size, topology_key)
-    if n_parts and splits:
+    n_parts = cluster.fewest_parts(pod, pods.resources(shape), n_together, topology_key)
+    if n_parts and options.splits:
         requests = tuple(amount and amount / n_parts for amount in shape.requests)
         return pods.template(shape._replace(requests=requests)), shape.size * n_parts, ""
     remedy = "set split: true to run it as a gang" if n_parts else "add capacity"

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import OptionError
-from ...models.inputs.scenario import SECOND, Delays, Scenario
+from ...models.inputs.scenario import SECOND, Delays, Scenario, pod_templates
 from ...models.inputs.study_file import gates_as_text
 from ...models.kubernetes.base import parse_timestamp
 from ...models.kubernetes.config import KubeSchedulerConfiguration
@@ -18,6 +18,7 @@ from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section
 from ..parsing.timestamps import DEFAULT_START, EPOCH
 from ..size_limits import check_pod_limit
+from ..traces.openb import claim_templates
 from .autoscaler import read_autoscaler
 from .cluster import read_cluster
 from .events import check_event_targets, read_events
@@ -139,7 +140,12 @@ class _Loader:
             group_by=group_by,
             frame=frame,
         )
-        snapshot = replace(snapshot, notes=(*snapshot.notes, *notes))
+        templates = claim_templates(pod for event in events for pod in pod_templates(event.action))
+        snapshot = replace(
+            snapshot,
+            notes=(*snapshot.notes, *notes),
+            resource_claim_templates=(*snapshot.resource_claim_templates, *templates),
+        )
         check_event_targets(event_sections, events, snapshot, autoscaler)
         if trace is not None:
             may_add_nodes = autoscaler or event_sections

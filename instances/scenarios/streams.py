@@ -60,6 +60,7 @@ def _arrival_type(section: Section) -> ArrivalType:
         sigma=section.number("sigma", 1.0),
         size=section.integer("count", 1),
         topology_key=section.text("topologyKey", ""),
+        is_gang=read_is_gang(section),
     )
     section.close()
     if kind.weight <= 0:
@@ -73,6 +74,14 @@ def _arrival_type(section: Section) -> ArrivalType:
     if kind.size > 1:
         require_no_controller(section, pod)
     return kind
+
+
+def read_is_gang(section: Section) -> bool:
+    """Read whether the pods of a job start together."""
+    is_gang = section.flag("gang") or not section.has("gang")
+    if section.text("topologyKey", "") and not is_gang:
+        raise section.error("topologyKey", "applies only to gangs; remove it or gang: false")
+    return is_gang
 
 
 def read_template(section: Section, raw: Mapping[str, Any]) -> Pod:
@@ -173,7 +182,9 @@ def until_jobs_end(scenario: Scenario) -> Scenario:
         action, length = event.action, 0
         if isinstance(action, JobTable):
             length = max(action.arrival_time(job) + (job.runs_for or 0) for job in action.jobs)
-            overtime += sum((job.runs_for or 0) + overhead for job in action.jobs)
+            overtime += sum(
+                ((job.runs_for or 0) + overhead) * (1 if job.is_gang else job.size) for job in action.jobs
+            )
             drops |= action.on_eviction == "drop"
         elif isinstance(action, Arrivals):
             length = action.duration

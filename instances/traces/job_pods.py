@@ -20,7 +20,7 @@ from ..size_limits import MAX_PODS
 from . import cells
 from .job_columns import OPENB_NAMES
 from .job_rows import RowProblem, matches
-from .openb import OPTIONAL_POD_COLUMNS, summed_pod_spec
+from .openb import OPTIONAL_POD_COLUMNS, replay_pod_spec
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -62,9 +62,16 @@ class JobPods:
     """
 
     def __init__(
-        self, rows: Rows, columns: JobColumns, manifest: Mapping[str, Any], priority_classes: Collection[str]
+        self,
+        rows: Rows,
+        columns: JobColumns,
+        manifest: Mapping[str, Any],
+        priority_classes: Collection[str],
+        *,
+        on_cards: bool,
     ) -> None:
         self._rows = rows
+        self._on_cards = on_cards
         self._columns = columns
         self._manifest = manifest
         self._priority_classes = priority_classes
@@ -153,9 +160,11 @@ class JobPods:
         resources = spec["containers"][0].setdefault("resources", {})
         requests = {}
         if self._openb:
-            openb = summed_pod_spec(CsvRow("", 0, dict(zip(self._openb, shape.openb, strict=True))))
+            openb = replay_pod_spec(CsvRow("", 0, dict(zip(self._openb, shape.openb, strict=True))))
             requests = openb["containers"][0]["resources"]["requests"]
             spec |= {"affinity": openb["affinity"]} if "affinity" in openb else {}
+            if self._on_cards and "resourceClaims" in openb:
+                spec["resourceClaims"] = [*(spec.get("resourceClaims") or ()), *openb["resourceClaims"]]
         for (name, column), amount in zip(self._columns.requests.items(), shape.requests, strict=True):
             if amount and "/" in name and amount.denominator != 1:
                 remedy = "count thousandths with unit: 1000, here and on the nodes"

@@ -18,7 +18,7 @@ The trace leaves some details open, which are decided here:
 """
 
 import random
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime
 from pathlib import Path
@@ -26,6 +26,10 @@ from typing import Any
 
 from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
+from ...models.kubernetes.gpu_sharing import COUNTED_CLAIM
+from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.requests import pod_requests
+from ...models.kubernetes.resource_api import ResourceClaimTemplate
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.snapshot import Snapshot
 from ..generators.objects import (
@@ -127,17 +131,50 @@ def openb_objects(node_table: Table, pod_table: Table, options: OpenbOptions) ->
     return objects
 
 
-def summed_nodes(path: str | Path) -> list[Manifest]:
-    """Return the nodes of the trace with `gpus=summed`, for a scenario."""
+def replay_nodes(path: str | Path, *, has_cards: bool) -> list[Manifest]:
+    """Return the nodes of a scenario. Even with cards they offer the sum, which measures and scores read."""
     rows = rows_of(*read_file(path, "the node list of the openb trace"), _NODE_COLUMNS, "sn")
-    return [item for row in rows for item in _Node.read(row).objects(OpenbOptions(gpus="summed"))]
+    objects = [device_class(DRIVER, DRIVER)] if has_cards else []
+    for node in map(_Node.read, rows):
+        objects += node.objects(OpenbOptions(gpus="summed"))
+        objects += list(node.objects(OpenbOptions(gpus="devices")))[1:] if has_cards else ()
+    return objects
 
 
-def summed_pod_spec(row: CsvRow) -> Manifest:
-    """Return the spec of a row's pod with `gpus=summed`, for a job table."""
-    [pod] = _Pod.read(row).objects(OpenbOptions(gpus="summed"))
-    spec: Manifest = pod["spec"]
-    return spec
+def replay_pod_spec(row: CsvRow) -> Manifest:
+    """Return the spec of a row's pod in a job table, which requests its GPUs as a sum and as cards."""
+    job = _Pod.read(row)
+    [pod] = job.objects(OpenbOptions(gpus="summed"))
+    claim = {"name": COUNTED_CLAIM, "resourceClaimTemplateName": f"openb-{job.gpus * job.gpu_milli}"}
+    return {**pod["spec"], **({"resourceClaims": [claim]} if job.gpus else {})}
+
+
+def claim_templates(pods: Iterable[Pod]) -> list[ResourceClaimTemplate]:
+    """Return the templates that the pods of `replay_pod_spec` name."""
+    shares = {
+        (pod.namespace, entry.resource_claim_template_name): milli
+        for pod in pods
+        for entry in pod.spec.resource_claims
+        if entry.name == COUNTED_CLAIM and (milli := pod_requests(pod).get(GPU_MILLI))
+    }
+    return [
+        ResourceClaimTemplate.model_validate(
+            {
+                "metadata": {"name": name, "namespace": namespace},
+                "spec": {"spec": device_claim("", "gpu", _request(milli))["spec"]},
+            }
+        )
+        for (namespace, name), milli in shares.items()
+    ]
+
+
+def _request(milli: int) -> Manifest:
+    """Return the request for a share of one card, or for whole cards."""
+    return {
+        "deviceClassName": DRIVER,
+        "count": max(1, milli // WHOLE_GPU),
+        "capacity": {"requests": {"milli": str(min(milli, WHOLE_GPU))}},
+    }
 
 
 @dataclass(frozen=True)
@@ -229,11 +266,7 @@ class _Pod:
         yield pod
 
     def _claim(self, name: str) -> Manifest:
-        request: Manifest = {
-            "deviceClassName": DRIVER,
-            "count": self.gpus,
-            "capacity": {"requests": {"milli": str(self.gpu_milli)}},
-        }
+        request = _request(self.gpus * self.gpu_milli)
         if self.models:
             listed = ", ".join(f'"{_cel_text(model)}"' for model in self.models)
             expression = f'device.attributes["{DRIVER}"].model in [{listed}]'

@@ -94,6 +94,8 @@ class ArrivalType:
         The number of pods; several form a gang.
     topology_key : str
         The node label that all nodes of a gang must share, if any.
+    is_gang : bool
+        If False, each pod starts, runs and is evicted by itself.
     """
 
     pod: Pod
@@ -103,6 +105,7 @@ class ArrivalType:
     sigma: float = 1.0
     size: int = 1
     topology_key: str = ""
+    is_gang: bool = field(default=True, repr=False)  # `repr` is part of the ids of stored runs
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,6 +143,7 @@ class TimedJob(NamedTuple):
     runs_for: int | None
     size: int = 1
     topology_key: str = ""
+    is_gang: bool = True
 
 
 @dataclass(frozen=True, slots=True)

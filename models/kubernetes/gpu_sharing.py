@@ -16,6 +16,8 @@ DRIVER_SUFFIX: Final = ".gpu.kubestow"
 """Ends the names of the drivers and DeviceClasses into which shared cards are translated."""
 SHARE_CLAIM: Final = "kubestow-gpu"
 """The entry of `resourceClaims` that stands for a pod's shares."""
+COUNTED_CLAIM: Final = "kubestow-cards"
+"""The entry of `resourceClaims` for cards whose shares a replayed pod also requests as a resource."""
 
 KAI_FRACTION: Final = "gpu-fraction"
 KAI_MEMORY: Final = "gpu-memory"

@@ -24,6 +24,7 @@ from ...simulation.engine import Simulation
 from ...simulation.job_order import has_simulated_order
 from ...simulation.summary import summary
 from ...solver.deadline import monotonic
+from .later_weights import with_checked_weight
 
 if TYPE_CHECKING:
     from ...solver.options import SolveOptions
@@ -36,6 +37,7 @@ def simulation_of(
     scenario: Scenario, scheduler: str | Decide, options: SolveOptions | None = None
 ) -> Simulation:
     """Prepare a run of a built-in or a user's scheduler. `options` are as in `OptimalScheduler`."""
+    scenario = with_checked_weight(scenario)
     run = Simulation(scenario) if scheduler == "greedy" else _in_rounds(scenario, scheduler, options)
     run.record.knows_run_times = isinstance(scheduler, str) and BUILT_IN_SCHEDULERS[scheduler].knows_run_times
     return run

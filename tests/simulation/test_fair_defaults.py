@@ -14,7 +14,7 @@ import kubestow as ks
 pytestmark = pytest.mark.slow
 
 POLICIES = """
-import time
+import signal
 import kubestow as ks
 
 def first_fit(snapshot):
@@ -27,12 +27,14 @@ def first_fit(snapshot):
 def greedy(snapshot):
     return ks.greedy(snapshot)
 
-def slow(snapshot):
-    time.sleep(0.1)
+def slow(snapshot):  # takes a third of its time limit off the timer, which must be set anew for each round
+    left, _ = signal.getitimer(signal.ITIMER_REAL)
+    assert left > 2400
+    signal.setitimer(signal.ITIMER_REAL, left - 1200)
     return first_fit(snapshot)
 
 def stuck(snapshot):
-    time.sleep(600)
+    signal.raise_signal(signal.SIGALRM)  # as the timer does
 
 def shortest_first(snapshot):
     view = ks.RoundView(snapshot)
@@ -271,9 +273,9 @@ def test_the_headline_names_its_measure_and_follows_the_tier(tmp_path):
 
 
 def test_a_timeout_limits_each_round_and_not_the_simulation(tmp_path):
-    trace(tmp_path, *(f"{10 * k},5,1,1,a" for k in range(25)))
-    schedulers = [{"name": name, "python": f"policies:{name}", "timeout": 2} for name in ("slow", "stuck")]
+    trace(tmp_path, *(f"{10 * k},5,1,1,a" for k in range(4)))
+    schedulers = [{"name": name, "python": f"policies:{name}", "timeout": 3600} for name in ("slow", "stuck")]
     file = study(tmp_path, {"scenario": "s.yaml"}, *schedulers)
     [failed] = json.loads(report(tmp_path, file, "-o", "json"))["failed"]
     assert failed["scheduler"] == "stuck"
-    assert "a round timed out after 2 s" in failed["error"]
+    assert "a round timed out after 3600 s" in failed["error"]

@@ -105,7 +105,9 @@ def _by_resource(cluster: Cluster, name: str) -> dict[int, int]:
             return _by_device_class(cluster, name)
         if (prefix := name.partition(":")[0]) in classes:
             return _by_device_capacity(cluster, prefix, name.partition(":")[2])
-        if any(name in node.status.allocatable for node in cluster.snapshot.nodes):
+        if cluster.snapshot.is_weight_checked or any(
+            name in node.status.allocatable for node in cluster.snapshot.nodes
+        ):
             return dict.fromkeys(cluster.pending, 0)
         choices = ", ".join(("pods", "gangs", f"{_ANNOTATION}KEY", *cluster.resources, *classes))
         raise KubestowError(f"weight by {name!r}: no such resource; choose one of {choices}")
@@ -214,7 +216,8 @@ def _device_count(request: DeviceRequest, name: str) -> int | None:
 
 
 def _by_annotation(cluster: Cluster, key: str) -> dict[int, int]:
-    if not any(key in pod.metadata.annotations for pod in cluster.snapshot.pods):
+    snapshot = cluster.snapshot
+    if not (snapshot.is_weight_checked or any(key in pod.metadata.annotations for pod in snapshot.pods)):
         raise KubestowError(
             f"weight by annotation {key!r}: no pod has it; check the key (snapshot files omit it)"
         )
