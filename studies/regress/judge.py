@@ -179,10 +179,10 @@ def _optimal_bound_violations(
 ) -> Iterator[str]:
     """Describe each recorded or new value that beats a bound of the optimal scheduler."""
     reported = set()
-    vectors = (
-        ({tier.name: tier.value for tier in current}, f"is %d by {version}"),
-        ({tier.name: tier.value for tier in recorded}, "was %d"),
-    )
+    vectors = [({tier.name: tier.value for tier in current}, f"is %d by {version}")]
+    # A record does not say whether another scheduler's result was admissible, so it refutes no bound.
+    if scheduler == "greedy":
+        vectors.append(({tier.name: tier.value for tier in recorded}, "was %d"))
     for values, phrase in vectors:
         for conditional in optimal_bounds:
             name, bound = conditional.tier, conditional.bound

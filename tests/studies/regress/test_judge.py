@@ -244,3 +244,8 @@ def test_best_known_is_independent_of_run_order():
         KnownTier(name="scheduled", sense="max", value=3, by="1.0", bound=4, bound_by="1.0"),
         KnownTier(name="violations", sense="min", value=0, by="1.0", bound=0, bound_by="1.0"),
     )
+
+
+def test_loss_against_a_recorded_inadmissible_result_is_no_contradiction():
+    bounds = recorded_and_new_bounds(best_known((3, 3)), (), "2.0")
+    assert judge_vector("given", best_known(4), vector(3), "2.0", bounds).verdict == "worse"
