@@ -1,62 +1,53 @@
-"""Whether optimal rounds beat greedy over time, on windows of two public GPU traces."""
+"""The waits under every built-in scheduler on two public GPU traces, and their lower bound."""
 
 import csv
+import time
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
 from math import ceil
-from statistics import fmean
 from typing import Any, Final
 
 from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
+from kubestow.models.schedulers import BUILT_IN_SCHEDULERS
 from kubestow.planners.comparison.scenarios import simulated_summary
 from kubestow.solver.options import SolveOptions
-from kubestow.studies.statistics.contests import sign_test
 
 from .datasets.files import data_folder, find_file, read_lines
 from .long_queues import GPU, NODE_GPUS, scenario_of
-from .registry import BenchSpec, Case, Column, Row, register
+from .registry import BenchSpec, Column, Row, register
 
 FILES: Final = {"Philly": "philly/philly.csv", "Helios": "helios/helios_venus_2vc_sept.csv"}
-WINDOWS: Final = 8
-JOBS: Final = {"Philly": 70, "Helios": 30, "sample": 5}
-"""The jobs of a window. Those of Helios have ten times the pods."""
-
-WORK_LIMIT: Final = 1.0
-TIE: Final = 1.0
-"""Mean waits that differ by fewer seconds are equal."""
-
-GREEDY: Final = ("LeastAllocated", "MostAllocated")
-OPTIMAL: Final = {"optimal": {}, "optimal, pack": {"prefer": "pack"}}
+NODES: Final = {"Philly": 10, "Helios": 22, "sample": 2}
+JOBS: Final = 2000
+STRATEGIES: Final = ("LeastAllocated", "MostAllocated")
+SCHEDULERS: Final = (*STRATEGIES, *(name for name in BUILT_IN_SCHEDULERS if name != "greedy"))
 
 Job = tuple[float, float, int]
 """The arrival and run time in seconds, and the GPUs."""
 
 
 def jobs_of(trace: str) -> Iterator[Job]:
-    """Yield the jobs of one virtual cluster of a trace. `sample` stands in for the files in smoke tests."""
+    """Yield the jobs of a trace. `sample` stands in for the files in smoke tests."""
     if trace == "sample":
         yield from ((10.0 * k, 100.0, gpus) for k, gpus in enumerate((1, 2, 8, 16, 4)))
         return
     lines = (line for line in read_lines(data_folder() / FILES[trace]) if not line.startswith("#"))
     for row in csv.DictReader(lines):
-        if trace == "Philly" and row["cluster"] == "ee9e8c":
+        if trace == "Philly" and row["cluster"] == "6c71a0":
             arrival = (datetime.fromisoformat(row["timestamp"]) - datetime(2017, 1, 1)).total_seconds()
             yield arrival, float(row["duration"]), int(row["num_gpus"])
-        elif trace == "Helios" and row["tenant"] == "vcvGl":
+        elif trace == "Helios":
             yield int(row["submit_time"]) / 1e6, float(row["duration_s"]), int(row["num_chips"])
 
 
-def window_scenario(jobs: Sequence[Job]) -> Scenario:
-    """Return a replay on the fewest nodes that hold the largest job, and the work while jobs arrive."""
-    first, last = jobs[0][0], jobs[-1][0]
-    work = sum(gpus * min(run_time, last - arrival) for arrival, run_time, gpus in jobs)
-    nodes = ceil(max(work / (last - first), *(gpus for _, _, gpus in jobs)) / NODE_GPUS)
+def replay_of(jobs: Sequence[Job], nodes: int) -> Scenario:
+    """Return a replay in which the jobs that exceed a node are gangs."""
     rows = []
     for arrival, run_time, gpus in jobs:
         pods = ceil(gpus / NODE_GPUS)
-        rows.append((arrival - first, run_time, pods, ceil(gpus / pods)))
+        rows.append((arrival - jobs[0][0], run_time, pods, ceil(gpus / pods)))
     return scenario_of(nodes, rows)
 
 
@@ -68,48 +59,39 @@ def with_strategy(scenario: Scenario, strategy: str) -> Scenario:
     return replace(scenario, snapshot=replace(scenario.snapshot, configuration=configuration))
 
 
-def measure(trace: str, window: int) -> dict[str, Any]:
-    jobs = sorted(job for job in jobs_of(trace) if job[1] > 0 and job[2] > 0)
-    scenario = window_scenario(jobs[window * JOBS[trace] : (window + 1) * JOBS[trace]])
-    runs: dict[str, tuple[Scenario, str, dict[str, Any]]]
-    runs = {name: (with_strategy(scenario, name), "greedy", {}) for name in GREEDY}
-    runs |= {name: (scenario, "optimal", options) for name, options in OPTIMAL.items()}
-    row: dict[str, Any] = {"nodes": len(scenario.snapshot.nodes)}
-    for name, (variant, scheduler, options) in runs.items():
-        summary, _ = simulated_summary(variant, scheduler, SolveOptions(work_limit=WORK_LIMIT, **options))
-        assert not summary["jobs"]["pending"]
-        row[name] = {
-            "wait": summary["jobs"]["waitSeconds"]["mean"],
-            "longest": summary["jobs"]["waitSeconds"]["max"],
-            "rounds": summary["rounds"],
-            "proven": summary.get("provenRounds", 0),
-        }
-    return row
-
-
-def _against(rows: Sequence[Row], name: str, baseline: str) -> str:
-    differences = [row[baseline]["wait"] - row[name]["wait"] for row in rows]
-    wins, losses = sum(each >= TIE for each in differences), sum(each <= -TIE for each in differences)
-    p = sign_test(wins, losses)
-    score = f"{wins}-{len(rows) - wins - losses}-{losses}" + ("" if p is None else f", p = {p:.2g}")
-    return "" if name == baseline else score
+def measure(trace: str, scheduler: str, jobs: int = JOBS) -> dict[str, Any]:
+    selected = sorted(job for job in jobs_of(trace) if job[1] > 0 and job[2] > 0)[:jobs]
+    name, strategy = ("greedy", scheduler) if scheduler in STRATEGIES else (scheduler, "MostAllocated")
+    scenario = with_strategy(replay_of(selected, NODES[trace]), strategy)
+    options = SolveOptions(work_limit=1) if name == "optimal" else SolveOptions(time_limit=60, workers=1)
+    start = time.process_time()
+    summary, _ = simulated_summary(scenario, name, options)
+    assert summary["jobs"]["completed"] == len(selected)
+    return {
+        "jobs": len(selected),
+        "knows": bool(summary.get("knowsRunTimes")),
+        "wait": summary["jobs"]["waitSeconds"]["mean"],
+        "longest": summary["jobs"]["waitSeconds"]["max"],
+        "bound": summary.get("waitBound", {}).get("meanSeconds"),
+        "rounds": summary["rounds"],
+        "proven": summary.get("provenRounds"),
+        "cpu": time.process_time() - start,
+    }
 
 
 def table_rows(measured: Sequence[Row]) -> list[Row]:
     table: list[Row] = []
-    for trace in dict.fromkeys(row["trace"] for row in measured):
-        rows = [row for row in measured if row["trace"] == trace]
-        for name in (*GREEDY, *OPTIMAL):
-            rounds, proven = (sum(row[name][key] for row in rows) for key in ("rounds", "proven"))
+    for row in measured:
+        cells = {
+            "knows": "yes" if row["knows"] else "no",
+            "longest": f"{row['longest'] / 3600:,.1f}",
+            "proven": "" if row["proven"] is None else f"{row['proven']:,} of {row['rounds']:,}",
+            "cpu": f"{row['cpu']:.0f}",
+        }
+        table.append({**row, **cells, "wait": row["wait"] / 60})
+        if row["bound"] is not None:
             table.append(
-                {
-                    "trace": trace,
-                    "scheduler": name,
-                    "wait": fmean(row[name]["wait"] for row in rows) / 60,
-                    "longest": fmean(row[name]["longest"] for row in rows) / 3600,
-                    "proven": f"{proven:,} of {rounds:,}" if rounds else "",
-                    **{baseline: _against(rows, name, baseline) for baseline in GREEDY},
-                }
+                {**row, **dict.fromkeys(cells, ""), "scheduler": "lower bound", "wait": row["bound"] / 60}
             )
     return table
 
@@ -119,34 +101,30 @@ def skip_reason() -> str:
     return f"{missing[0]} is not in {data_folder()}" if missing else ""
 
 
-_CASES: Final[tuple[Case, ...]] = tuple(
-    {"trace": name, "window": k} for name in FILES for k in range(WINDOWS)
-)
-
 OVER_TIME = register(
     BenchSpec(
         name="over-time",
         title="Optimal rounds over time",
         description=f"""
-The first {WINDOWS} windows from one virtual cluster of each [trace](#published-data), with
-{JOBS["Philly"]} jobs of Philly or {JOBS["Helios"]} of Helios. A window starts on empty nodes of 8 GPUs: the
-fewest that hold its largest job, and on average the jobs that would run if none waited. Jobs above 8 GPUs are
-gangs. Greedy scores CPUs and GPUs by either strategy, and optimal rounds have a work limit of 1. Times are
-means over the windows. W-T-L counts the windows with a shorter, equal (within a second) and longer mean wait,
-and p is their sign test, not corrected.""",
-        cases=_CASES,
-        quick_cases=({"trace": "sample", "window": 0},),
+Two [traces](#published-data) start on empty nodes of 8 GPUs, and jobs above 8 GPUs are gangs. The first
+{JOBS:,} jobs of a virtual cluster of Philly get {NODES["Philly"]} nodes, so that they queue. The whole
+extract of Helios gets the {NODES["Helios"]} nodes of its two virtual clusters. Greedy scores CPUs and GPUs by
+either strategy. Optimal rounds start from MostAllocated's plan and have a work limit of 1, and a search over
+the whole trace has 60 s. Each row is one run, so a small difference may be chance.""",
+        cases=tuple({"trace": trace, "scheduler": name} for trace in FILES for name in SCHEDULERS),
+        quick_cases=tuple({"trace": "sample", "scheduler": name} for name in (SCHEDULERS[0], SCHEDULERS[-1])),
         measure=measure,
         table_rows=table_rows,
         skip_reason=skip_reason,
         columns=(
             Column("trace", "{trace}"),
+            Column("jobs", "{jobs:,}"),
             Column("scheduler", "{scheduler}"),
-            Column("mean wait, min", "{wait:,.0f}"),
-            Column("longest wait, h", "{longest:,.1f}"),
-            Column("W-T-L, LeastAllocated", "{LeastAllocated}"),
-            Column("W-T-L, MostAllocated", "{MostAllocated}"),
+            Column("knows run times", "{knows}"),
+            Column("mean wait, min", "{wait:,.1f}"),
+            Column("longest wait, h", "{longest}"),
             Column("rounds proven", "{proven}"),
+            Column("CPU, s", "{cpu}"),
         ),
     )
 )
