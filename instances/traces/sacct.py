@@ -71,11 +71,17 @@ def fields_of(line: str) -> list[str]:
     return fields if is_sacct and len(fields) > 1 else []
 
 
+def respelled_fields(header: Sequence[str]) -> list[str]:
+    """Return sacct's spelling of a header in any case, if it has the fields that a replay needs."""
+    fields = fields_of("|".join(_SPELLINGS.get(name.replace(" ", "").lower(), name) for name in header))
+    return fields if _has_times(fields) else []
+
+
 def named_fields(header: Sequence[str], lines: Sequence[str]) -> list[str]:
     """Return sacct's spelling of a scenario's `header`, if it and the first lines are those of sacct."""
-    fields = fields_of("|".join(_SPELLINGS.get(name.strip().lower(), name) for name in header))
+    fields = respelled_fields(header)
     rows = [line.strip() for line in lines if line.count("|") >= len(fields) - 1]
-    if not (rows and _has_times(fields)):
+    if not (rows and fields):
         return []
     ends_with_delimiter = all(row.endswith("|") and row.count("|") >= len(fields) for row in rows)  # `-p`
     return [*fields, ""] if ends_with_delimiter else fields
@@ -181,7 +187,7 @@ def _records(lines: Iterable[tuple[int, str]], n_fields: int) -> Iterator[tuple[
         if pending and (line.count("|") >= n_fields - 1 or number - first > _MAX_LINES):
             yield first, pending.strip().split("|")
             pending = ""
-        if pending or line.strip():
+        if pending or line.strip("`| \t\n"):
             first, pending = first if pending else number, pending + line
             if pending.count("|") >= n_fields - 1:
                 yield first, [cell.strip() for cell in pending.split("|")]

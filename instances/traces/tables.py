@@ -6,7 +6,7 @@ import csv
 import io
 from functools import partial
 from hashlib import sha256
-from itertools import chain, dropwhile, islice
+from itertools import chain, dropwhile, islice, product
 from typing import TYPE_CHECKING, Final
 
 from ...models.errors import InputError
@@ -55,6 +55,9 @@ def open_table(path: Path, likely_columns: Sequence[str], header: Sequence[str] 
     number, fields = next((each for each in headings if each[1]), (0, []))
     if fields:
         return sacct.open_sacct(file, digest, fields, lambda: islice(lines(), number, None))
+    is_mapped = header or "submit" in map(column_name, likely_columns)
+    if not is_mapped and (table := _resaved_sacct(file, digest, lines, top)):
+        return table
     start, delimiter = _first_line(lines, [column_name(name) for name in likely_columns], header)
     _, first = next(islice(lines(), start, None), (0, ""))
     if first.lstrip().startswith(("{", "[")) and not header and path.suffix.lower() != ".csv":
@@ -65,6 +68,21 @@ def open_table(path: Path, likely_columns: Sequence[str], header: Sequence[str] 
         names[0] = names[0].lstrip("# ") or names[0]  # NumPy writes the header as a comment
     # Spreadsheets use semicolons in the countries where a comma is the decimal mark.
     return Table(file, digest, names, partial(_rows, records, names), "?" if delimiter == ";" else "")
+
+
+def _resaved_sacct(
+    file: str, digest: str, lines: Callable[[], Iterator[tuple[int, str]]], top: Sequence[tuple[int, str]]
+) -> Table | None:
+    """Open sacct's output with another delimiter, quotes or case, as from a spreadsheet; else None."""
+
+    def as_sacct(start: int, delimiter: str) -> Iterator[tuple[int, str]]:
+        return ((row, "|".join(cells)) for row, cells in _records(file, lines, start, delimiter))
+
+    for (number, text), delimiter in product(top, _DELIMITERS):
+        names = [name.strip('" \n') for name in text.split(delimiter)]
+        if "arrival" not in map(column_name, names) and (fields := sacct.respelled_fields(names)):
+            return sacct.open_sacct(file, digest, fields, partial(as_sacct, number, delimiter))
+    return None
 
 
 def _first_line(

@@ -6,7 +6,11 @@ import random
 import pytest
 
 import kubestow as ks
+from kubestow.instances import catalogue
+from kubestow.instances.inputs.placements import returned_placements
+from kubestow.planners.comparison.given import score_given
 from kubestow.planners.policies.baselines import BASELINES
+from kubestow.solver.options import SolveOptions
 
 
 @pytest.fixture
@@ -83,3 +87,13 @@ def test_gang_waits_for_a_whole_rack(starts, policy, expected):
 def test_job_that_can_never_start_blocks_no_other(starts, policy):
     tainted = {"count": 2, "name": "tainted", "taints": [{"key": "a", "effect": "NoSchedule"}]}
     assert starts(policy, ["0,10,3", "1,10,2", "2,10,1"], [{"count": 2}, tainted]) == [None, 1, 11]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", catalogue.names())
+def test_started_jobs_break_no_rule_of_a_bundled_round(name):
+    snapshot = ks.load(name).snapshot
+    placements = returned_placements(snapshot, name, BASELINES["easy-backfill"](snapshot))
+    solved = score_given(snapshot, placements, SolveOptions())
+    assert solved.outcome.admissible
+    assert not solved.plan.evictions

@@ -359,3 +359,9 @@ def test_sacct_reads_gpus_from_gres(tmp_path, fields, cells, of_pod):
 def test_sacct_notes_what_a_replay_ignores(tmp_path, field, plain, special, note):
     text = f"Submit|ElapsedRaw|NCPUS|{field}\n{SUBMIT}|5|1|{plain}\n{SUBMIT}|5|1|{special}\n"
     assert [each[-3:] for each in load(tmp_path, text).notes[1:] if note in each] == [": 1"]
+
+
+@pytest.mark.parametrize("delimiter", ",;\t|")
+def test_sacct_that_a_spreadsheet_has_saved(tmp_path, delimiter):
+    text = f'"JOBID"|"SUBMIT"|"ELAPSED"|"ALLOCTRES"\n1|{SUBMIT}|00:00:05|"cpu=4,node=2"\n'
+    assert shapes_of(load(tmp_path, text.replace("|", delimiter))) == [(2, {"cpu": 2000})]
