@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from dataclasses import replace
 
+from ...models.errors import KubestowError
 from ...models.inputs.scenario import Put, Scenario, pod_templates
 from ...models.kubernetes.controllers import DaemonSet, Deployment, Job, ReplicaSet, StatefulSet
 from ...models.kubernetes.custom_workloads import CustomWorkload
@@ -14,17 +15,21 @@ from ...simulation.snapshots import objects_of
 
 
 def with_checked_weight(scenario: Scenario) -> Scenario:
-    """Let rounds lack the annotation or resource of `weight_by`, if any object of the scenario has it."""
+    """Let rounds lack the annotation or resource of `weight_by`; raise KubestowError if all objects do."""
     snapshot = scenario.snapshot
-    if not snapshot.weight_by:
+    if snapshot.weight_by in ("", "gangs", "cpu", "memory", "ephemeral-storage"):
         return scenario
     objects = [*objects_of(snapshot), *snapshot.custom_resources]
     objects += (group.template for group in (scenario.autoscaler.groups if scenario.autoscaler else ()))
     for event in scenario.events:
         objects += event.action.objects if isinstance(event.action, Put) else pod_templates(event.action)
     names = {snapshot.weight_by, snapshot.weight_by.partition(":")[0]}
-    is_known = any(name in names for item in objects for name in _weights_in(item))
-    return replace(scenario, snapshot=replace(snapshot, is_weight_checked=is_known))
+    if not any(name in names for item in objects for name in _weights_in(item)):
+        raise KubestowError(
+            f"weight by {snapshot.weight_by!r}: nothing in {scenario.name} has it; "
+            "choose pods, gangs, a resource, a DeviceClass or annotation:KEY"
+        )
+    return replace(scenario, snapshot=replace(snapshot, is_weight_checked=True))
 
 
 def _weights_in(item: KubeObject) -> Iterator[str]:
