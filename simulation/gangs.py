@@ -15,7 +15,7 @@ from ..models.kubernetes.kinds import qualified_kind
 from ..models.kubernetes.meta import KubeObject
 from ..models.kubernetes.pod import Pod
 from ..models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ..models.lifecycle.gang_marks import has_gang_marks
+from ..models.lifecycle.gang_marks import has_gang_marks, needs_cards
 from ..models.lifecycle.owners import as_pod_owner, owner_key, with_spec
 from ..models.lifecycle.scaling import surplus_units
 from ..models.notes import Note
@@ -95,11 +95,14 @@ class TranslatedGangs:
 
     def _changed(self, old: KubeObject | None, new: KubeObject | None) -> None:
         """Collect newly added objects, and schedule one translation for all that arrive at this instant."""
-        if old is None and new is not None and (not isinstance(new, Pod) or _may_be_member(new)):
+        if old is None and new is not None and (not isinstance(new, Pod) or self._is_translated(new)):
             self._schedule_translation()
             self._arrived.append(new)
         if self._orders and isinstance(old, Pod | None) and isinstance(new, Pod | None):
             self._advance_order(old, new)
+
+    def _is_translated(self, pod: Pod) -> bool:
+        return _may_be_member(pod) or needs_cards(pod, self._world.scenario.snapshot)
 
     def _schedule_translation(self) -> None:
         if not self._is_scheduled:
@@ -137,7 +140,9 @@ class TranslatedGangs:
             scenario.snapshot,
             world.now,
             # New pods must also avoid the names of terminating ones.
-            pods=tuple(pod for pod in world.objects.all(Pod) if pod.is_terminating or _may_be_member(pod)),
+            pods=tuple(
+                pod for pod in world.objects.all(Pod) if pod.is_terminating or self._is_translated(pod)
+            ),
             custom_resources=tuple((self._custom | starting).values()),
             notes=(),
         )
@@ -149,7 +154,13 @@ class TranslatedGangs:
                 groups.setdefault(deleted.key, deleted)
         translated = scenario.translate(replace(snapshot, pod_groups=tuple(groups.values())), self._arrived)
         # Translation may also change nodes, and it creates the claims of new pods.
-        for item in (*translated.nodes, *translated.persistent_volume_claims, *translated.resource_claims):
+        for item in (
+            *translated.nodes,
+            *translated.persistent_volume_claims,
+            *translated.resource_slices,
+            *translated.resource_claim_templates,
+            *translated.resource_claims,
+        ):
             old = world.objects.get(type(item), item.key)
             if item is not old and item != old:
                 world.put(item)

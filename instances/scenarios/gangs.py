@@ -13,16 +13,19 @@ from ...models.kubernetes.kueue import KueueWorkload
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.volcano import VolcanoJob
-from ...models.lifecycle.gang_marks import has_gang_marks
+from ...models.lifecycle.gang_marks import has_gang_marks, has_gpu_fraction, needs_cards
 from ...models.lifecycle.owners import with_spec
 from ...models.snapshot import Snapshot
+from ..gangs.gpu_cards import KAI, device_class, driver_of
 from ..gangs.kueue_defaults import DefaultQueues
 from ..gangs.translate import retranslated
 from ..profiles import with_default_profiles
 
+_WithPods = Pod | Job | Deployment | ReplicaSet | StatefulSet
+
 
 def with_gangs(scenario: Scenario) -> Scenario:
-    """Add the translator and the scheduler profiles, if the scenario has such gangs."""
+    """Add the translator and the scheduler profiles, if the scenario has such gangs or GPU shares."""
     start = scenario.snapshot
     defaults = DefaultQueues(start)
     events = (
@@ -37,22 +40,26 @@ def with_gangs(scenario: Scenario) -> Scenario:
         if isinstance(event.action, Put):
             objects += event.action.objects
         objects += pod_templates(event.action)
-    if names := {name for item in objects for name in _schedulers(item)}:
+    has_cards = any(item.name == driver_of(KAI) for item in start.device_classes)
+    if not has_cards and any(has_gpu_fraction(item) for item in objects if isinstance(item, _WithPods)):
+        # Pods that start before the first fraction arrives must hold their cards too.
+        start = retranslated(replace(start, device_classes=(*start.device_classes, device_class(KAI))), ())
+    if names := {name for item in objects for name in _schedulers(item, start)}:
         return replace(
             scenario, snapshot=_unreserved(with_default_profiles(start, names)), translate=_translate
         )
     return scenario
 
 
-def _schedulers(item: KubeObject) -> Iterator[str]:
-    """Yield the scheduler names of an object's pods, if it belongs to a gang system."""
+def _schedulers(item: KubeObject, start: Snapshot) -> Iterator[str]:
+    """Yield the scheduler names of an object's pods, if it belongs to a gang system or needs cards."""
     if isinstance(item, VolcanoJob):
         yield item.spec.scheduler_name or "volcano"
     elif isinstance(item, KueueWorkload):
         yield from (pod_set.template.spec.scheduler_name for pod_set in item.spec.pod_sets)
     elif isinstance(item, CustomWorkload):
         yield from (pod_set.template.spec.scheduler_name for pod_set in item.spec.reduced_pod_sets)
-    elif isinstance(item, Pod | Job | Deployment | ReplicaSet | StatefulSet) and has_gang_marks(item):
+    elif isinstance(item, _WithPods) and (has_gang_marks(item) or needs_cards(item, start)):
         yield (item if isinstance(item, Pod) else item.spec.template).spec.scheduler_name
 
 

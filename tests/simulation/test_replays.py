@@ -109,3 +109,22 @@ def test_later_claims_get_the_devices_of_their_own_selector(tmp_path):
     cluster = {"nodes": [{"count": 2, "allocatable": {"cpu": "1"}}], "objects": objects}
     run = Run(ks.load_scenario(write_scenario(tmp_path, *events, cluster=cluster)))
     assert [run.bound(name)[1] for name in "ab"] == ["node-0", "node-1"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("scheduler", ["greedy", "fifo", "optimal"])
+@pytest.mark.parametrize("system", ["kai", "hami"])
+def test_arriving_shares_of_other_systems_get_cards(tmp_path, system, scheduler):
+    metadata = {"name": "n", "labels": {"nvidia.com/gpu.memory": "1000"}}
+    pod = {"metadata": {"annotations": {"gpu-fraction": "0.6"}}, "spec": {"schedulerName": "kai-scheduler"}}
+    if system == "hami":
+        cards = "".join(f"g{k},10,1000,100,T4,0,true:" for k in range(3))
+        metadata["annotations"] = {"hami.io/node-nvidia-register": cards}
+        limits = {"nvidia.com/gpu": "1", "nvidia.com/gpumem": "600"}
+        pod = {"spec": {"containers": [{"name": "c", "resources": {"limits": limits}}]}}
+    allocatable = {"cpu": "8", "pods": "9", "nvidia.com/gpu": "30" if system == "hami" else "3"}
+    node = {"apiVersion": "v1", "kind": "Node", "metadata": metadata, "status": {"allocatable": allocatable}}
+    text = "arrival,duration,gpu\n0,100,1\n10,100,0\n20,100,0\n30,100,0\n40,100,0"
+    events = table(tmp_path, text, where={"gpu": 1}), table(tmp_path, text, where={"gpu": 0}, pod=pod)
+    result = ks.simulate(write_scenario(tmp_path, *events, cluster={"objects": [node]}), scheduler=scheduler)
+    assert sorted(result.jobs()["startSeconds"]) == [0, 10, 20, 100, 110]
