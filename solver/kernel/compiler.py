@@ -23,6 +23,9 @@ import numpy as np
 
 from ...framework.loops.active import INTERPRETED, Loops, install
 from ...models.progress import BACKGROUND_WORK
+from ..schedules.conflicts import explore
+from ..schedules.insertion import reinsert
+from ..schedules.pricing import cheapest_starts
 from ..work import is_metering
 from . import (
     assignment,
@@ -61,7 +64,7 @@ Kernel: TypeAlias = Callable[..., int]
 """The `run_task` of `search` or of `relaxation`."""
 
 Source: TypeAlias = "ModuleType | Callable[..., Any]"
-"""What is compiled and cached as a whole: the entry module of a kernel, or a loop of the scheduling cycle."""
+"""What is compiled and cached as a whole: the entry module of a kernel, or a single loop."""
 
 NOT_COMPILABLE: Final = "Numba is disabled or cannot be imported, so the search was not compiled"
 
@@ -95,7 +98,7 @@ _MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
         knapsack,
         relaxation,
     ),
-    **{loop: (sys.modules[loop.__module__],) for loop in INTERPRETED},
+    **{loop: (sys.modules[loop.__module__],) for loop in (*INTERPRETED, reinsert, cheapest_starts, explore)},
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
@@ -140,6 +143,11 @@ def install_cycle_loops() -> bool:
     if is_complete := len(loops) == len(INTERPRETED):
         install(Loops._make(loops))
     return is_complete
+
+
+def load_loop(loop: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a loop compiled, which takes seconds unless it is in the cache; interpreted without Numba."""
+    return _load(loop, compiling=True) or loop
 
 
 def load_kernel_for_tiny_task(module: ModuleType) -> Kernel:

@@ -155,7 +155,14 @@ def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):
 
     monkeypatch.setattr(compiler, "_load", load)
     compiler.compile_all()
-    assert blocked == [search, relaxation, *INTERPRETED]
+    assert blocked == [
+        search,
+        relaxation,
+        *INTERPRETED,
+        compiler.reinsert,
+        compiler.cheapest_starts,
+        compiler.explore,
+    ]
 
 
 @pytest.mark.usefixtures("_array_methods_only")

@@ -1,0 +1,158 @@
+"""Improve a schedule by simulated annealing. A move reinserts some neighbouring jobs in another order."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING, Final
+
+import numpy as np
+
+from .. import work
+from . import insertion
+from .insertion import END_STEP, FIRST_STEP, MAX_STEP, NEVER, START
+from .problem import Schedule
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from numpy.typing import NDArray
+
+    from ...framework.definitions.arrays import Ints
+    from ..deadline import Deadline
+    from .problem import JobProblem
+
+_MAX_CELLS: Final = 2**25  # of all profiles; a node whose share is used up takes no further job
+_MAX_MOVED: Final = 80
+_JOBS_PER_CALL: Final = 128
+_FIRST_TEMPERATURE: Final = 0.3  # as a share of the median wait; less for many jobs, which have fewer moves
+_SAME_NODES: Final = 2**20
+
+
+class Annealing:
+    """A current schedule, and the `best` one so far with its `best_wait`. At first no job starts."""
+
+    def __init__(
+        self, problem: JobProblem, seed: int, kernel: Callable[..., int] = insertion.reinsert
+    ) -> None:
+        self._problem, self._kernel = problem, kernel
+        self._random, self._generator = Random(seed), np.random.default_rng(seed)
+        kinds, (n_nodes, n_resources) = problem.kinds, problem.capacities.shape
+        never = np.full(len(kinds), problem.horizon)
+        columns = (
+            problem.arrivals,
+            problem.durations.clip(1),
+            problem.sizes[kinds],
+            kinds,
+            problem.first_pods[:-1],
+        )
+        self._jobs = np.column_stack((*columns, never, never))
+        self._starts = self._jobs[:, START]
+        self._pods = np.zeros((problem.first_pods[-1], 2), np.int64)
+        self._kinds = np.ascontiguousarray(problem.demands), np.where(problem.copies > 0, problem.domains, -1)
+        n_rows = 4 + min(2 * len(kinds), _MAX_CELLS // (n_nodes * (n_resources + 2)))
+        self._nodes = np.zeros((n_nodes, insertion.DOMAIN_SLACK + 1), np.int64)
+        self._nodes[:, FIRST_STEP] = np.arange(n_nodes) * n_rows
+        self._nodes[:, MAX_STEP] = self._nodes[:, FIRST_STEP] + n_rows
+        self._steps = np.zeros((n_nodes * n_rows, n_resources + 2), np.int64)
+        shares = (problem.demands / problem.capacities.sum(axis=0).clip(1)).max(axis=1) * problem.sizes
+        self.areas: NDArray[np.float64] = shares[kinds] * problem.durations  # in time of the whole cluster
+        self.best, self.best_wait = Schedule(never, self._pods[:, 0].copy()), problem.total_wait(never)
+        self._clear()
+
+    def _clear(self) -> None:
+        first = self._nodes[:, FIRST_STEP]
+        self._nodes[:, END_STEP] = first + 2
+        self._steps[first, 0], self._steps[first + 1, 0] = -1, NEVER
+        self._steps[first, 1:-1] = self._problem.capacities
+        self._starts[:] = self._problem.horizon
+
+    def construct(
+        self, keys: NDArray[np.float64] | Ints, deadline: Deadline, nodes: Ints | None = None
+    ) -> None:
+        """Build a new schedule, in which jobs choose in the order of some keys, and prefer some nodes."""
+        self._clear()
+        if nodes is not None:
+            self._pods[:, 0] = nodes
+        order = keys.argsort(kind="stable")
+        for first in range(0, len(order), _JOBS_PER_CALL):
+            if first and deadline.expired:
+                return
+            self._reinsert(
+                order[first : first + _JOBS_PER_CALL], NEVER, 0 if nodes is None else _SAME_NODES, 0
+            )
+        self._record()
+
+    def _reinsert(self, order: Ints, max_wait: int, loyalty: int, seed: int) -> None:
+        settings = self._problem.horizon, max_wait, loyalty, seed
+        n_scans = self._kernel(
+            order, self._jobs, self._pods, self._kinds, (self._nodes, self._steps), settings
+        )
+        work.charge(50 * work.OPERATION * n_scans)
+
+    def _record(self) -> None:
+        self.offer(Schedule(self._starts, self._pods[:, 0]))
+
+    def offer(self, schedule: Schedule) -> None:
+        """Keep a feasible schedule if it is the best."""
+        if (wait := self._problem.total_wait(schedule.starts)) < self.best_wait:
+            self.best, self.best_wait = Schedule(schedule.starts.copy(), schedule.nodes.copy()), wait
+
+    def _restore_best(self) -> None:
+        """Load the best schedule, through a move that is undone."""
+        self._clear()
+        self._jobs[:, insertion.OLD_START], self._pods[:, 1] = self.best
+        self._reinsert(self.best.starts.argsort(), -1, 0, 0)
+
+    def improve(self, deadline: Deadline, max_moves: int, target: int) -> None:
+        """Cool down from the best schedule, until its total wait is at most `target`."""
+        self._restore_best()
+        random, arrivals, seconds = self._random, self._problem.arrivals, max(deadline.remaining, 1e-9)
+        waits = self._starts - arrivals
+        hottest = (
+            _FIRST_TEMPERATURE * float(np.median(waits[waits > 0])) * min(1, 60 / len(waits))
+            if waits.any()
+            else 0
+        )
+        for move in range(max_moves):
+            progress = max(move / max_moves, 1 - deadline.remaining / seconds)
+            if progress >= 1 or self.best_wait <= max(target, 0):
+                return
+            order = self._next_order()
+            wait = int((self._starts[order] - arrivals[order]).sum())
+            allowance = int(hottest * 0.02**progress * random.expovariate(1))
+            self._reinsert(
+                order, wait + allowance, random.choice((0, 1, _SAME_NODES)), random.choice((0, move))
+            )
+            self._record()
+
+    def _next_order(self) -> Ints:
+        """Choose a waiting job and others that are present during its wait, and order them."""
+        random, problem, starts = self._random, self._problem, self._starts
+        job = random.choice(np.flatnonzero(starts > problem.arrivals).tolist())
+        time = random.choice(
+            (problem.arrivals[job], starts[job], random.uniform(problem.arrivals[job], starts[job]))
+        )
+        n_moved = int(3 * (_MAX_MOVED / 3) ** random.random())
+        others = np.flatnonzero(starts + problem.durations >= time)
+        if len(others) > n_moved:
+            distances = np.maximum(
+                random.choice((starts, problem.arrivals))[others] - time, 0
+            ) + self._generator.random(len(others))
+            if random.random() < 0.5:  # those near one node make room for each other
+                nodes = self._pods[problem.first_pods[others], 0]
+                distances += problem.horizon * (
+                    abs(nodes - nodes[distances.argmin()]) > problem.sizes[problem.kinds[job]]
+                )
+            others = others[distances.argpartition(n_moved)[:n_moved]]
+        jobs = np.append(job, others[others != job])
+        keys, choice = starts[jobs] + self._generator.random(len(jobs)), random.random()
+        if choice < 0.35:
+            keys[0] = random.choice((-1, time - 1))
+        elif choice < 0.7:
+            keys[random.randrange(len(jobs))] = keys[random.randrange(len(jobs))] + random.choice((-1, 1))
+        elif choice < 0.85:
+            keys += problem.durations[jobs] * self._generator.uniform(0, random.random(), len(jobs))
+        else:
+            keys = self.areas[jobs] * self._generator.lognormal(0, 0.5, len(jobs))
+        order: Ints = jobs[keys.argsort()]
+        return order
