@@ -27,7 +27,7 @@ from ..models.progress import ProgressListener, ignore_progress
 from ..models.results.study import GIVEN
 from ..models.schedulers import BUILT_IN_SCHEDULERS
 from ..models.snapshot import Snapshot
-from ..planners.comparison.scenarios import Decide, scenario_conditions, simulation_of
+from ..planners.comparison.scenarios import Decide, require_runnable, scenario_conditions, simulation_of
 from ..reports.files.document import as_json
 from ..reports.files.job_table import check_table_name, table_content
 from ..reports.terminal.progress import ProgressReport
@@ -79,8 +79,8 @@ def simulate(
     scenario : str, Path or Scenario
         A file or the name of a bundled scenario, loaded with `kube_version` and `feature_gates`.
     scheduler : str, callable, sequence or mapping
-        `greedy`, `optimal`, `both`, `fifo`, `shortest-first`, `easy-backfill`, or a function as in `Study`,
-        which plans a round after each change and is named `given`.
+        `greedy`, `optimal`, `both`, `fifo`, `shortest-first`, `easy-backfill`, `hindsight`, or a function as
+        in `Study`, which plans a round after each change and is named `given`.
         Several may be listed, or mapped from their names.
     live : bool
         Replace the scenario's cluster and start time with those of kubectl's current cluster.
@@ -126,6 +126,8 @@ def simulate(
     snapshot = weighted(Cluster(options.applied_to(scenario.snapshot)), weight_by).snapshot
     delays = replace(scenario.delays, time_limit_seconds=time_limit or scenario.delays.time_limit_seconds)
     scenario = replace(scenario, snapshot=snapshot, delays=delays)
+    if len(schedulers) > 1:
+        require_runnable(scenario, schedulers.values())
     with ExitStack() as stack:
         log_file = None if log is None else stack.enter_context(output_file(str(log)))
         metrics_file = None if metrics is None else stack.enter_context(output_file(str(metrics)))

@@ -115,7 +115,7 @@ Your own cluster, for a scenario that says `cluster: {files: [cluster.json]}`:
     "--time-limit",
     type=Duration(),
     metavar="DURATION",
-    help="Limit each search.  [default: for a round, the scenario's scheduler.optimal.budget]",
+    help="Limit each search.  [default: 60s for hindsight; for a round, scheduler.optimal.budget]",
 )
 @work_limit_option
 @harmless_option

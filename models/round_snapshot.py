@@ -41,7 +41,7 @@ class RoundSnapshot(Snapshot):
         return snapshot
 
     @cached_property
-    def pods(self) -> tuple[Pod, ...]:  # type: ignore[override]
+    def pods(self) -> tuple[Pod, ...]:
         """The pods."""
         return self._read_pods()
 

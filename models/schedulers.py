@@ -16,5 +16,6 @@ BUILT_IN_SCHEDULERS: Final = {
     "fifo": BuiltInScheduler(knows_run_times=False),
     "shortest-first": BuiltInScheduler(knows_run_times=True),
     "easy-backfill": BuiltInScheduler(knows_run_times=True),
+    "hindsight": BuiltInScheduler(knows_run_times=True),
 }
 """`planners.comparison.scenarios.simulation_of` runs each."""

@@ -96,6 +96,11 @@ def outcome_rows(runs: Mapping[str, Any]) -> list[tuple[str, ...]]:
             *_job_rows([run["jobs"] for run in runs.values()]),
             *(row for row in rows if row[0] not in _WAIT_ROWS),
         ]
+    if any(run.get("waitAboveBoundSeconds") is not None for run in runs.values()):
+        rows.insert(
+            3,
+            ("mean wait above its bound", *(_seconds(r.get("waitAboveBoundSeconds")) for r in runs.values())),
+        )
     tiers = [run.get("tiers") or {} for run in runs.values()]
     for name in tiers[0] if tiers else ():
         rows.append((f"{name}, mean over time", *(f"{each[name]['mean']:.2f}" for each in tiers)))
@@ -122,11 +127,27 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
     return Group(
         title,
         *(Text(f"  {name}: {_outcome(run)}", style="bold") for name, run in runs.items()),
+        *(Text(f"  {line}") for line in _bound_lines(runs)),
         Text(span, style="dim"),
         *section("Outcome", ("", *runs), rows, right_aligned=range(1, len(runs) + 1)),
         *_group_section(runs),
         Details(notes, [*first_notes, *omitted]),
     )
+
+
+def _bound_lines(runs: Mapping[str, Any]) -> Iterator[str]:
+    for name, run in runs.items():
+        if (bound := run.get("waitBound")) and (distance := run.get("waitAboveBoundSeconds")) is not None:
+            gap = (
+                f"{distance / bound['meanSeconds']:.1%}".replace("%", " %")
+                if bound["meanSeconds"] >= 1
+                else _seconds(distance)
+            )
+            status = "proven optimal within 0.1 s" if bound["proven"] else f"{gap} above that"
+            lower_bound = _seconds(bound["meanSeconds"])
+            yield f"without preemption, the mean wait is at least {lower_bound}; {name} is {status}"
+            if others := [other for other, each in runs.items() if each.get("waitAboveBoundSeconds") is None]:
+                yield f"the bound is not applied to runs that evict or leave jobs out: {', '.join(others)}"
 
 
 def _outcome(run: Mapping[str, Any]) -> str:

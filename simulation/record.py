@@ -12,6 +12,8 @@ from .metrics import Metrics
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from .wait_bound import WaitBound
+
 Entry = dict[str, Any]
 
 
@@ -65,6 +67,7 @@ class Record:
         self.rounds = 0
         self.proven_rounds: int | None = None
         self.knows_run_times: bool = False
+        self.wait_bound: WaitBound | None = None
         self.notes: list[str] = []
         self._warm_up_totals: dict[str, float] = {}
         self._pending_since: dict[str, int] = {}

@@ -7,6 +7,7 @@ from ..framework.queue.clock import SECOND
 from ..models.inputs.scenario import Scenario
 from .engine import Simulation
 from .job_statistics import job_statistics
+from .wait_bound import with_distances
 
 
 def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str, Any]:
@@ -17,7 +18,7 @@ def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str,
         "seconds": scenario.duration / SECOND,
         "seed": scenario.seed,
         **({"warmUpSeconds": scenario.warm_up / SECOND} if scenario.warm_up else {}),
-        "runs": {name: summary(run) for name, run in runs.items()},
+        "runs": with_distances({name: summary(run) for name, run in runs.items()}),
     }
 
 
@@ -58,6 +59,7 @@ def summary(run: Simulation) -> dict[str, Any]:
         "rounds": record.rounds,
         **({} if record.proven_rounds is None else {"provenRounds": record.proven_rounds}),
         **({"knowsRunTimes": True} if record.knows_run_times else {}),
+        **({"waitBound": record.wait_bound.document()} if record.wait_bound else {}),
         "hints": {
             "asked": sum(queue_counts.hints.values()),
             "queue": sum(

@@ -18,6 +18,9 @@ MEASURES_VERSION: Final = 3
 """Part of each run's id, so that a resumed study never mixes two definitions of a measure."""
 
 KNOWS_RUN_TIMES: Final = "knows the exact run times"
+WAIT_BOUND: Final = "waitBoundSeconds"
+ABOVE_BOUND: Final = "waitAboveBoundSeconds"
+UNSCHEDULABLE: Final = "neverSchedulable"
 
 _STATISTICS: Final = ("mean", "p50", "p90", "p95", "p99", "max")
 _DISTRIBUTIONS: Final = {
@@ -39,7 +42,7 @@ _BY_RESOURCE: Final[Mapping[str, Sense]] = {"utilisation": "max", "allocation": 
 _AFTER_CUSTOM_TIERS: Final = ("pending", "waitMeanSeconds", "waitP99Seconds", "waitP50Seconds", "nodeHours")
 _KINDS: Final = frozenset(
     (
-        *(*LEVEL_KINDS, *_SCALARS, "nodeHours"),
+        *(*LEVEL_KINDS, *_SCALARS, "nodeHours", WAIT_BOUND, ABOVE_BOUND, UNSCHEDULABLE),
         *(pattern.format(name.title()) for pattern in _DISTRIBUTIONS.values() for name in _STATISTICS),
     )
 )
@@ -66,6 +69,8 @@ _WORDS: Final = {
     "makespanSeconds": ("makespan", "seconds"),
     "downtimeSeconds": ("downtime of earlier jobs", "seconds"),
     "lostWorkSeconds": ("lost work", "seconds"),
+    WAIT_BOUND: ("lower bound on the mean wait", "seconds"),
+    ABOVE_BOUND: ("mean wait above its bound", "seconds"),
     "nodeHours": ("node time", "hours"),
 }
 """The words and the unit of each kind of measure."""
@@ -141,6 +146,8 @@ def _all_measures(summary: Mapping[str, Any]) -> dict[str, Measure]:
         *(each for name, group in jobs["groups"].items() for each in _job_measures(group, name)),
         *((name, tier["sense"], tier["mean"]) for name, tier in summary.get("tiers", {}).items()),
     ]
+    if bound := summary.get("waitBound"):
+        listed += (WAIT_BOUND, "min", bound["meanSeconds"]), (UNSCHEDULABLE, "min", bound["unschedulable"])
     return {measure[0]: measure for measure in listed}
 
 

@@ -24,7 +24,7 @@ from ..models.inputs.changes import ChangeSet, UseProfile
 from .external import ExternalScheduler
 from .origins import Instance, digest_of, existing_path
 from .outputs import FoundOutputs, without_outputs
-from .scenario_runs import ScenarioOrigin
+from .scenario_runs import ScenarioOrigin, check_schedulers
 from .served_names import served_names
 from .sources import instances_of
 from .user_code import LISTED, UserCode, digest_of_code, digest_of_object
@@ -185,6 +185,7 @@ def plan_of(
         for scheduler in schedulers
         for seed in (study.seeds if scheduler == _OPTIMAL else (None,))
     ]
+    check_schedulers((run.instance for run in runs), schedulers)
     return [replace(run, options=supplied.options) for run in runs] if supplied.options else runs
 
 

@@ -18,6 +18,7 @@ from ..models.inputs.study_file import Scheduler
 from ..models.results.study import ERROR, SIMULATED, SKIPPED
 from ..models.tiers import LEVEL_KINDS, kind_of
 from .axes import axes_of, with_arguments
+from .measures import ABOVE_BOUND, UNSCHEDULABLE, WAIT_BOUND
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -118,7 +119,30 @@ def results_of(rows: Iterable[StudyRow]) -> list[Result]:
         details = (row for row in run_rows if row.tier is not None and row.number is None)
         results.append(Result(run_rows[0], tuple(tiers), details=tuple(details)))
     axes = axes_of({result.first_row.instance: result.first_row.family for result in results})
-    return [replace(result, axes=axes[result.first_row.instance]) for result in results]
+    return _with_distances([replace(result, axes=axes[result.first_row.instance]) for result in results])
+
+
+def _with_distances(results: list[Result]) -> list[Result]:
+    """Add the distance from hindsight's bound to the simulations that evict no pod and leave out no job."""
+    bounded = {
+        (r.first_row.instance, r.first_row.variant): r
+        for r in results
+        if r.details and WAIT_BOUND in r.values
+    }
+
+    def with_distance(result: Result) -> Result:
+        source, values = bounded.get((result.first_row.instance, result.first_row.variant)), result.values
+        if source is None or "waitMeanSeconds" not in values or values["evicted"] or values["interruptions"]:
+            return result
+        if result is not source and values["pending"] > source.values[UNSCHEDULABLE]:
+            return result
+        distance = round(values["waitMeanSeconds"] - source.values[WAIT_BOUND], 3)
+        row = result.details[0].model_copy(
+            update={"tier": ABOVE_BOUND, "sense": "min", "measurement": distance}
+        )
+        return replace(result, details=(*result.details, row))
+
+    return list(map(with_distance, results)) if bounded else results
 
 
 def outcome(one: Result, other: Result) -> int | None:

@@ -18,14 +18,14 @@ from ..instances.scenarios.streams import repeats_a_trace, with_load, with_seed
 from ..instances.writing import snapshot_json
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
-from ..planners.comparison.scenarios import simulated_summary
+from ..planners.comparison.scenarios import require_runnable, simulated_summary
 from .axes import with_arguments
 from .measures import MEASURES_VERSION
 from .origins import Instance, Origin, digest_of, resolve_path
 from .round_timeout import restart_timeout, timeout
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping
+    from collections.abc import Collection, Iterable, Iterator, Mapping
 
     from ..models.inputs.placements import Placements
     from ..models.inputs.scenario import Scenario
@@ -99,6 +99,16 @@ def _checked_load(scenario: Scenario, load: Any) -> float:
     if scaled.warm_up >= scaled.duration:
         raise KubestowError(f"with: load {load} ends {scenario.name} within its warmUp; shorten that")
     return float(load)
+
+
+def check_schedulers(instances: Iterable[Instance], schedulers: Collection[object]) -> None:
+    """Raise KubestowError if a scheduler refuses one of the scenarios."""
+    origins = {
+        each.origin.digest: each.origin for each in instances if isinstance(each.origin, ScenarioOrigin)
+    }
+    for origin in origins.values():
+        for scenario in origin.by_gates.values():
+            require_runnable(scenario, schedulers)
 
 
 def simulate_with(

@@ -253,6 +253,14 @@ class Attempts(PlanModel):
     wasted: int
 
 
+class MeanWaitBound(DocumentModel):
+    """No scheduler has a lower mean wait without evictions. `unschedulable` jobs can never start."""
+
+    mean_seconds: float
+    proven: bool
+    unschedulable: int
+
+
 class HintCounts(PlanModel):
     """How often a queueing hint was consulted, returned `Queue`, and was actually executed."""
 
@@ -285,6 +293,8 @@ class SimulatedRun(PlanModel):
     rounds: int
     proven_rounds: int | None = None
     knows_run_times: bool | None = None
+    wait_bound: MeanWaitBound | None = None
+    wait_above_bound_seconds: float | None = None
     hints: HintCounts
     notes: list[str]
     tiers: dict[str, SampledTier] | None = None

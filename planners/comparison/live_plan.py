@@ -84,7 +84,7 @@ class LivePlan:
         verdict, awaits_gang = self._verdicts[self._kinds[item.key]]
         condition = item.pod.condition("PodScheduled")
         plugins = (names.GANG_SCHEDULING,) if awaits_gang else verdict.plugins
-        return Diagnosis(condition.message if condition else "", plugins)
+        return Diagnosis((condition.message or "") if condition else "", plugins)
 
     def awaited(self, members: Sequence[str]) -> Collection[str]:
         """Return the plugins whose events retry a pending group."""

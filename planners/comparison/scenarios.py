@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ...models.conditions import conditions_of, deletion_conditions, general_causes, webhook_conditions
 from ...models.ecosystem.rules import UnmodelledRules, cause_of
@@ -24,10 +24,8 @@ from ...simulation.engine import Simulation
 from ...simulation.job_order import has_simulated_order
 from ...simulation.summary import summary
 from ...solver.deadline import monotonic
+from ...solver.options import SolveOptions
 from .later_weights import with_checked_weight
-
-if TYPE_CHECKING:
-    from ...solver.options import SolveOptions
 
 Decide = Callable[[Snapshot], Placements | Plan]
 """A user's scheduler, which decides one round."""
@@ -38,9 +36,22 @@ def simulation_of(
 ) -> Simulation:
     """Prepare a run of a built-in or a user's scheduler. `options` are as in `OptimalScheduler`."""
     scenario = with_checked_weight(scenario)
-    run = Simulation(scenario) if scheduler == "greedy" else _in_rounds(scenario, scheduler, options)
+    if scheduler == "hindsight":
+        from ..offline.run import hindsight_run
+
+        run = hindsight_run(scenario, options or SolveOptions(), partial(simulation_of, scenario))
+    else:
+        run = Simulation(scenario) if scheduler == "greedy" else _in_rounds(scenario, scheduler, options)
     run.record.knows_run_times = isinstance(scheduler, str) and BUILT_IN_SCHEDULERS[scheduler].knows_run_times
     return run
+
+
+def require_runnable(scenario: Scenario, schedulers: Iterable[object]) -> None:
+    """Raise KubestowError, before any run, if one of some schedulers refuses a scenario."""
+    if "hindsight" in schedulers:
+        from ..offline.jobs import known_jobs
+
+        known_jobs(scenario)
 
 
 def _in_rounds(scenario: Scenario, scheduler: str | Decide, options: SolveOptions | None) -> Simulation:

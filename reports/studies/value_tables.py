@@ -22,6 +22,7 @@ _FEATURED: Final = (
         "pending",
         "waitMeanSeconds",
         "waitMaxSeconds",
+        "waitAboveBoundSeconds",
         "waitP99Seconds",
         "completionMeanSeconds",
         "slowdownMean",

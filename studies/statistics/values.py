@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...models.errors import KubestowError
 from ...models.results.study_report import Difference, TierValue
 from ...models.tiers import BELOW_LEVELS, LEVEL_KINDS, base_name, importance, level_tier
-from ..measures import ADDITIVE, is_built_in_measure, is_share
+from ..measures import ADDITIVE, WAIT_BOUND, is_built_in_measure, is_share
 from ..results import best_runs
 from .contests import sign_test
 
@@ -145,6 +145,8 @@ class _Tier:
 
     def _bound(self, run: Result) -> float | None:
         """Return the search's bound. A total has one only if it has one term, as each depends on the last."""
+        if run.is_simulated and self._name == "waitMeanSeconds":
+            return run.values.get(WAIT_BOUND)
         rows = [row for row in run.tiers if self._name in (row.tier, base_name(row.tier or ""))]
         if not rows and self._is_additive and any(row.bound is not None for row in run.tiers):
             return 0

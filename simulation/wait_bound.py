@@ -1,0 +1,40 @@
+"""The lower bound on the mean wait that comes with `hindsight`, and the distance of other runs from it."""
+
+from collections.abc import Mapping
+from typing import Any, Final, NamedTuple
+
+from ..models.inputs.scenario import SECOND
+
+TOLERANCE: Final = SECOND // 10
+"""A mean wait this close to the bound counts as proven. The bound lets the cycles of several jobs overlap."""
+
+
+class WaitBound(NamedTuple):
+    """Total waits in nanoseconds, the number of jobs, and how many of them no scheduler can start."""
+
+    lower_bound: int
+    achieved: int
+    n_jobs: int
+    n_unschedulable: int
+
+    def document(self) -> dict[str, Any]:
+        """Return the `waitBound` of a summary."""
+        return {
+            "meanSeconds": 1000 * self.lower_bound // (max(self.n_jobs, 1) * SECOND) / 1000,
+            "proven": self.achieved - self.lower_bound <= TOLERANCE * self.n_jobs,
+            "unschedulable": self.n_unschedulable,
+        }
+
+
+def with_distances(runs: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
+    """If a summary has a bound, add `waitAboveBoundSeconds` to those that evict no pod and omit no job."""
+    bound = next((run["waitBound"] for run in runs.values() if "waitBound" in run), None)
+
+    def distance(run: Mapping[str, Any]) -> dict[str, float]:
+        jobs, mean = run["jobs"], run["jobs"]["waitSeconds"]["mean"]
+        if bound is None or mean is None or run["evictions"] or jobs["interruptions"]:
+            return {}
+        applies = "waitBound" in run or jobs["pending"] <= bound["unschedulable"]
+        return {"waitAboveBoundSeconds": round(mean - bound["meanSeconds"], 3)} if applies else {}
+
+    return {name: run | distance(run) for name, run in runs.items()}
