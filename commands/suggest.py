@@ -1,4 +1,4 @@
-"""The `suggest` command, which finds the cheapest change that lets a pending pod run."""
+"""The `suggest` command, which ranks the changes that let a pending pod run."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ Examples:
     default=3,
     show_default=True,
     metavar="N",
-    help="Show at most N suggestions, each cheaper than the earlier ones in some kind of step.",
+    help="Show at most N suggestions, which differ in their kinds of steps.",
 )
 @click.option(
     "--others-may-wait",
@@ -85,11 +85,11 @@ def suggest(
     printing: Printing,
     **cli_options: Any,
 ) -> None:
-    """Find the cheapest change that lets a pending pod run.
+    """Find and rank the changes that let a pending pod run.
 
     Combines steps such as tolerating a taint, lowering a request or adding a node, so that an optimal plan
     places the pod or pod group and no other pod is worse off. Each suggestion is solved, replayed and printed
-    as kubectl commands.
+    as kubectl commands. Changes that drop a rule come last.
     """
     from ..api import changes, rounds
     from ..instances.inputs.step_costs import load_costs
@@ -138,8 +138,8 @@ def _split(
 
 def _changed_objects(document: SuggestDocument) -> list[str]:
     """Return the objects whose fields the first suggestion of each answer changes, as kubectl names them."""
-    cheapest = [answer.suggestions[0] for answer in document.answers if answer.suggestions]
-    return list(dict.fromkeys(name for suggestion in cheapest for name in _object_names(suggestion)))
+    first = [answer.suggestions[0] for answer in document.answers if answer.suggestions]
+    return list(dict.fromkeys(name for suggestion in first for name in _object_names(suggestion)))
 
 
 def _object_names(suggestion: Suggestion) -> Iterator[str]:

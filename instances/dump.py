@@ -5,6 +5,7 @@ dump commands in the manual are derived from it, so all sources give the same an
 """
 
 from collections.abc import Iterator
+from textwrap import fill
 from typing import Final, NamedTuple
 
 from ..models.ecosystem.projects import PROJECTS
@@ -84,12 +85,14 @@ _ALWAYS_SERVED: Final = [
 DUMP: Final = f"kubectl get {','.join(item.resource for item in _ALWAYS_SERVED)} -A -o json"
 """The command that prints the kinds that every cluster serves."""
 
+_NAMES: Final = " ".join(item.name for item in REQUESTED_KINDS if item not in _ALWAYS_SERVED)
+
 DUMP_TO_FILE: Final = (
     f"{DUMP} > cluster.json",
-    f"echo {','.join(item.name for item in REQUESTED_KINDS if item not in _ALWAYS_SERVED)}"
-    " | tr , '\\n' | xargs -n 1 kubectl get -A -o json >> cluster.json",
+    f"kinds='{fill(_NAMES, 100, break_on_hyphens=False)}'",
+    'echo "$kinds" | xargs -n 1 kubectl get -A -o json >> cluster.json',
 )
 """The commands that write all kinds to one file.
 
-The second asks for one kind at a time, because kubectl prints nothing if any requested kind is unknown.
+The last asks for one kind at a time, because kubectl prints nothing if any requested kind is unknown.
 """

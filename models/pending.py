@@ -49,13 +49,16 @@ def first_names(names: Iterable[str], total: int = 0) -> str:
     return ", ".join(distinct[:MAX_NAMES]) + (f" and {others} more" if others > 0 else "")
 
 
-class SuggestedStep(PlanModel):
-    """One step: its kind, the object and field that it changes, and its cost."""
+class SuggestedStep(SparseModel):
+    """One step: its kind, the object and field that it changes, its cost, and any `loss` of a rule."""
+
+    omitted_if_none = ("loss",)
 
     kind: str
     object: str
     text: str
     cost: int
+    loss: str | None = None
 
 
 class Fact(SparseModel):
@@ -106,11 +109,15 @@ class Holder(PlanModel):
 
 
 class Rejection(PlanModel):
-    """A filter that rejects a node, and the unmet requirements, as `explain POD` lists them."""
+    """A filter that rejects a node, and the unmet requirements, as `explain POD` lists them.
+
+    `holders` request most of the resource that a cause's `second` node lacks.
+    """
 
     node: str
     plugin: str
     missing: tuple[dict[str, Any], ...]
+    holders: tuple[Holder, ...] = ()
 
 
 class NoPreemption(PlanModel):
@@ -136,6 +143,15 @@ class GangSize(PlanModel):
     key: str = ""
 
 
+class PartialGang(PlanModel):
+    """So many `members` of a group on nodes, in a `domain` such as `rack=a`, where some may be `running`."""
+
+    group: str
+    members: int
+    domain: str = ""
+    running: tuple[str, ...] = ()
+
+
 class CauseDetails(SparseModel):
     """The numbers of a cause, for one of its pods.
 
@@ -147,9 +163,13 @@ class CauseDetails(SparseModel):
         What that node lacks, the scarcest resource first, and who requests most of that one.
     second : Rejection or None
         A node that satisfies the deciding rule, and the other rule that excludes it.
+    facts : tuple of Fact
+        Further objects to look at, such as a tainted device.
+    beside : PartialGang or None
+        Set if the numbers are those of a member that fails once others of its group are placed.
     """
 
-    omitted_if_none = ("nearest", "second", "preemption", "gang")
+    omitted_if_none = ("nearest", "second", "preemption", "gang", "beside")
 
     pod: str
     candidates: int
@@ -159,6 +179,8 @@ class CauseDetails(SparseModel):
     second: Rejection | None = None
     preemption: NoPreemption | None = None
     gang: GangSize | None = None
+    facts: tuple[Fact, ...] = ()
+    beside: PartialGang | None = None
 
 
 class Stall(PlanModel):
@@ -173,7 +195,8 @@ class Fix(PlanModel):
     """A change for `subject`, after which kube-scheduler `places` so many of a cause's pods.
 
     `partial` is true if the input lacks pods that may hold the capacity. Only an unconfirmed change
-    has `stalls`. `conditions` are those that the change adds to the answer's.
+    has `stalls`, or `needs_plan` because kube-scheduler would choose other nodes. `conditions` are those that
+    the change adds to the answer's. The nodes `cordoned` must be so while pods move.
     """
 
     subject: str
@@ -184,13 +207,16 @@ class Fix(PlanModel):
     partial: bool = False
     stalls: tuple[Stall, ...] = ()
     conditions: tuple[VerdictCondition, ...] = ()
+    needs_plan: bool = False
+    cordoned: tuple[str, ...] = ()
 
 
 class PendingCause(SparseModel):
     """A root cause, the pods that it keeps pending, and their fixes. The `remedy` has not been tried.
 
     `text` and `remedy` put `fact` into words. `fixes` is None unless the search for them gave an answer.
-    Without fixes, `unconfirmed` places the pods, but its rollout stalls or there was no time to play it.
+    `unconfirmed` gives up less than any fix, but needs the planned nodes, or its rollout stalls or was not
+    played.
     """
 
     omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed")
@@ -262,6 +288,15 @@ class StartingPods(PlanModel):
     message: str = ""
 
 
+class Victim(PlanModel):
+    """A pod that kube-scheduler preempts, and the PodDisruptionBudgets that this `violates`."""
+
+    pod: str
+    node: str
+    preemptor: str | None
+    violates: tuple[str, ...] = ()
+
+
 class PendingSummary(DocumentModel):
     """`kubestow explain` without a pod: why kube-scheduler leaves pods pending.
 
@@ -270,7 +305,7 @@ class PendingSummary(DocumentModel):
     might place more. `interrupted` is true after Ctrl-C. The `starting` pods are not counted as pending.
     """
 
-    omitted_if_empty = ("starting", "observations", "ineffective_selectors")
+    omitted_if_empty = ("starting", "observations", "ineffective_selectors", "victims")
 
     instance: str
     pending: int
@@ -282,3 +317,4 @@ class PendingSummary(DocumentModel):
     starting: tuple[StartingPods, ...] = ()
     observations: tuple[Observation, ...] = ()
     ineffective_selectors: tuple[IneffectiveSelector, ...] = ()
+    victims: tuple[Victim, ...] = ()

@@ -97,6 +97,11 @@ class StepCosts:
     priority: int = HIGHEST_PRIORITY
     request: Fraction = Fraction(1, 2)
 
+    @property
+    def has_own_prices(self) -> bool:
+        """Whether a kind of step has another cost than its default."""
+        return not self.costs.items() <= DEFAULT_COSTS.items()
+
     def of(self, kind: str) -> int | None:
         """Return the cost of a kind of step; None if that kind is excluded."""
         return self.costs.get(kind)

@@ -116,7 +116,7 @@ class DrainFix(PlanModel):
     """Changes of the cluster or the options after which the whole drain was planned again, and is possible.
 
     That drain leaves the unmovable pods `staying`, and `waits` pods wait for their node to return. It may
-    also work `in_name_order`, and is `conditional` if it has `conditions`.
+    also work `in_name_order`, and is `conditional` if it has `conditions`. `kubectl` lists shell commands.
     """
 
     steps: tuple[SuggestedStep, ...]
@@ -125,6 +125,7 @@ class DrainFix(PlanModel):
     waits: int = 0
     conditional: bool = False
     conditions: tuple[VerdictCondition, ...] = ()
+    kubectl: tuple[str, ...] = ()
 
 
 class Stage(PlanModel):

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from ..pending import Fact, Stall, SuggestedStep
+from ..pending import Fact, Fix, Stall, SuggestedStep
 from ..plan import Limits
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
@@ -31,6 +31,9 @@ class Suggestion(PlanModel):
     pods that the plan also places. It leaves the pods `left_out` pending and evicts the pods `evicted`,
     unlike the best plan of the unchanged round. `changes` is a `kubestow what-if` file, and `kubectl` lists
     shell commands. `stalls` are the rollouts that are known not to complete after these commands.
+
+    `fix` is the change as `explain` reports it: on the workloads, with any further step that their rollouts
+    need. It is None if there was no time to try it with kube-scheduler's algorithm.
     """
 
     cost: int
@@ -44,6 +47,7 @@ class Suggestion(PlanModel):
     changes: dict[str, Any]
     kubectl: tuple[str, ...]
     stalls: tuple[Stall, ...] = ()
+    fix: Fix | None = None
 
 
 class Suggestions(SparseModel):

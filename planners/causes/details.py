@@ -14,8 +14,12 @@ from ...framework.planning.measures.group_preferences import fitting_copies
 from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.rules.groups import group_of
+from ...models.lifecycle.daemons import belongs_to_node
 from ...models.lifecycle.node_states import role_of
 from ...models.pending import MAX_NAMES, Amount, CauseDetails, GangSize, Holder, NoPreemption, Rejection
+from .claims import device_facts
+from .facts import fact
+from .gangs import StuckMember, stuck_member
 from .pod_filters import PodFilters, filters_of
 from .shortages import checked_requests
 
@@ -25,6 +29,7 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools
     from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
+    from ...models.pending import Fact
 
 _MAX_NODES: Final = 30
 """The number of nodes that are read one by one."""
@@ -38,18 +43,61 @@ def details_of(
     if (narrowed := _narrowed(state, i, among)) is None:
         return None
     filters, plugin, nodes = narrowed
+    if plugin is not None:
+        return _filter_details(filters, plugin, nodes, key_of, among)
     details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
+    if stuck := stuck_member(state, i, nodes, among):
+        details = _member_details(stuck, key_of) or details
+    return details.model_copy(update={"gang": _gang_size(state, i, nodes)})
+
+
+def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDetails | None:
+    """Return why a member fails beside the others, preferably on a node that other workloads fill."""
+    state, pods, group = stuck.state, stuck.state.cluster.pods, group_of(stuck.state.cluster, stuck.pod)
+    if group is None or (narrowed := _narrowed(state, stuck.pod, stuck.nodes)) is None:
+        return None
+    filters, plugin, nodes = narrowed
     if plugin is None:
-        return details.model_copy(update={"gang": _gang_size(state, i, nodes)})
+        return None
+    others = set(_pods_on(state, nodes)).difference(group.members)
+    strangers = [j for j in others if not belongs_to_node(pods[j].pod)]
+    is_devices = plugin.name == names.DYNAMIC_RESOURCES
+    strangers = [j for j in strangers if not is_devices or pods[j].pod.spec.resource_claims]
+    shared = np.isin(np.arange(len(nodes)), state.node_of[strangers])
+    unused = nodes & ~np.isin(np.arange(len(nodes)), state.node_of[list(group.members)])
+    focus = next(each for each in (shared & unused, shared, unused, nodes) if each.any())
+    details = _filter_details(filters, plugin, nodes, key_of, stuck.nodes, focus)
+    return details.model_copy(update={"beside": stuck.beside})
+
+
+def _filter_details(
+    filters: PodFilters,
+    plugin: FilterPlugin,
+    rejected: Bools,
+    key_of: Callable[[int], str],
+    among: Bools | None,
+    focus: Bools | None = None,
+) -> CauseDetails:
+    """Return the numbers of a filter that has `rejected` the last nodes, on the nearest one in `focus`."""
+    state, i, nodes = filters.state, filters.pod, rejected if focus is None else focus
+    details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
     amounts: list[Amount] = []
     holders: tuple[Holder, ...] = ()
     if plugin.name == names.NODE_RESOURCES_FIT:
         n, amounts = _nearest_by_resources(filters, plugin, nodes)
         holders = _holders(state, i, n, amounts[0].resource, key_of) if amounts else ()
+        details = details.model_copy(
+            update={"facts": _too_small(state, nodes, amounts[0]) if amounts else ()}
+        )
     elif plugin.name == names.DYNAMIC_RESOURCES:
         users = [j for j in _pods_on(state, nodes) if state.cluster.pods[j].pod.spec.resource_claims]
+        users.sort(key=lambda j: (not state.terminating[j], state.cluster.pods[j].initial_node < 0))
         n = int(state.node_of[users[0]] if users else nodes.argmax())
-        holders = tuple(Holder(name=key_of(j), amount=0) for j in users if state.node_of[j] == n)[:MAX_NAMES]
+        on_node = [j for j in users if state.node_of[j] == n][:MAX_NAMES]
+        holders = tuple(
+            Holder(name=key_of(j), amount=0, terminating=bool(state.terminating[j])) for j in on_node
+        )
+        details = details.model_copy(update={"facts": device_facts(state, i, rejected)})
     else:
         n = min(
             np.flatnonzero(nodes)[:_MAX_NODES].tolist(),
@@ -60,7 +108,9 @@ def details_of(
             "nearest": _rejection(filters, plugin, n),
             "amounts": tuple(amounts),
             "holders": holders,
-            "second": _second_rule(filters, plugin, ~nodes if among is None else among & ~nodes),
+            "second": _second_rule(
+                filters, plugin, ~rejected if among is None else among & ~rejected, key_of
+            ),
         }
     )
 
@@ -125,6 +175,18 @@ def _nearest_by_resources(
     return int(numbers[best]), amounts
 
 
+def _too_small(state: State, nodes: Bools, best: Amount) -> tuple[Fact, ...]:
+    """Name the nodes that have more free than the nearest one, but could never hold the request."""
+    cluster = state.cluster
+    if best.resource == _PODS or best.needed > best.allocatable:
+        return ()
+    r = cluster.resources.index(best.resource)
+    is_freer = cluster.allocatable[r] - state.requested[r] > best.free
+    small = np.flatnonzero(nodes & is_freer & (cluster.allocatable[r] < best.needed))
+    hosts = [cluster.node_names[n] for n in small[:MAX_NAMES]]
+    return (fact("too-small", *hosts, count=len(small), resource=best.resource),) if hosts else ()
+
+
 def _pods_on(state: State, nodes: Bools) -> list[int]:
     pods: list[int] = np.flatnonzero((state.node_of >= 0) & nodes[state.node_of]).tolist()
     return pods
@@ -158,20 +220,35 @@ def _holders(state: State, i: int, n: int, resource: str, key_of: Callable[[int]
     return tuple(sorted(holders, key=lambda holder: -holder.amount)[:MAX_NAMES])
 
 
-def _second_rule(filters: PodFilters, plugin: FilterPlugin, others: Bools) -> Rejection | None:
+def _second_rule(
+    filters: PodFilters, plugin: FilterPlugin, others: Bools, key_of: Callable[[int], str]
+) -> Rejection | None:
     """Return a node that `plugin` accepts, and the one other filter that rejects it, or else the first."""
-    if plugin.skips_rejected_nodes or not (nodes := filters.passing(plugin, others)).any():
+    if filters.tie:
+        others = others & filters.tie.nodes
+    if plugin.skips_rejected_nodes:  # it is too expensive for the nodes that were never meant
+        others = others & filters.suitable
+    if not (nodes := filters.passing(plugin, others)).any():
         return None
     plugins = [each for each in (*filters.order.permanent, *filters.order.transient) if each is not plugin]
     rejects = np.array([nodes & ~filters.passing(each, nodes) for each in plugins] or [nodes & False])
     counts = rejects.sum(axis=0)
     if not counts.any():
         return None
-    nearest = np.flatnonzero(counts == counts[counts > 0].min())[:_MAX_NODES].tolist()
+    ties = np.flatnonzero(counts == counts[counts > 0].min())
+    nearest = ties[np.argsort(~filters.suitable[ties], kind="stable")][
+        :_MAX_NODES
+    ].tolist()  # selected ones first
     n = min(nearest, key=lambda n: role_of(filters.state.cluster.nodes[n]) is not None)
     if plugin.name == names.NODE_RESOURCES_FIT and counts[n] > 1:  # such a node is no alternative
         return None
-    return _rejection(filters, plugins[int(rejects[:, n].argmax())], n)
+    second = plugins[int(rejects[:, n].argmax())]
+    rejection = _rejection(filters, second, n)
+    if second.name != names.NODE_RESOURCES_FIT:
+        return rejection
+    _, amounts = _nearest_by_resources(filters, second, np.arange(len(nodes)) == n)
+    holders = _holders(filters.state, filters.pod, n, amounts[0].resource, key_of) if amounts else ()
+    return rejection.model_copy(update={"holders": holders})
 
 
 def _gang_size(state: State, i: int, nodes: Bools) -> GangSize | None:

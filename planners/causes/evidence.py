@@ -33,7 +33,8 @@ _NODE_COUNT: Final = re.compile(r"0/(\d{1,9}) nodes are (?:un)?available|no node
 _INSUFFICIENT: Final = re.compile(r"Insufficient ([\w./-]*\w)")
 # The subjects of kube-scheduler's reasons, whose wording differs between releases.
 _SUBJECTS: Final = re.compile(
-    r"insufficient [\w./-]*\w|too many pods|taint|unschedulable|spread|free ports|unbound|not found"
+    r"insufficient [\w./-]*\w|too many pods|taint|(?:(?<=were )|(?<=node))unschedulable"
+    r"|spread|free ports|unbound|not found"
     r"|volume node affinity|persistentvolume's node affinity|volume zone|volume count|persistent volumes"
     r"|free storage|pod affinity|anti-affinity|node affinity|node selector|allocate all claims"
 )
@@ -192,7 +193,10 @@ class _Reader:
             return "error"
         if predicted is None:  # a nominated pod keeps its last verdict until it is bound
             return None if pod.status.nominated_node_name else "rejected"
-        differs = verdict.subjects - _subjects(_POST_FILTER.sub("", predicted))
+        expected = _subjects(_POST_FILTER.sub("", predicted))
+        if pod.spec.scheduling_group and not expected:  # a group's failure hides those of its members
+            return None
+        differs = verdict.subjects - expected
         # Without nodes, the recorded message is the cause itself.
         return "different" if differs and self._snapshot.nodes else None
 

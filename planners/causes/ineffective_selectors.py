@@ -75,10 +75,15 @@ def _missing_rules(
             continue  # it is about other workloads
         selector = term.label_selector
         if selector is None or not (
-            selector.compiled.matches(pod.metadata.labels)
-            or index.select((pod.namespace,), selector.compiled)
+            _is_about_own_workload(selector, pod) or index.select((pod.namespace,), selector.compiled)
         ):
             yield "pod anti-affinity" if is_anti else "pod affinity", term.topology_key, selector
+
+
+def _is_about_own_workload(selector: LabelSelector, pod: Pod) -> bool:
+    """Whether a selector matches a pod, or excludes it on purpose, as one for other revisions does."""
+    labels = pod.metadata.labels
+    return all(each.operator == "NotIn" or each.matches(labels) for each in selector.compiled.requirements)
 
 
 def _counts(cluster: Cluster, members: Sequence[Pod], key: str) -> tuple[int, ...]:

@@ -10,6 +10,7 @@ from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached, recently_used
 from ...framework.plugins import FACTORIES, StaticFilter
+from .claims import tie_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable
@@ -66,6 +67,8 @@ class PodFilters:
         The PreFilter result of each filter.
     suitable, tolerated : bool[N]
         The nodes that pass the permanent filters other than `TAINT_FILTERS`, and those that pass the latter.
+    tie : Tie or None
+        The shared claims that confine the pod. No node outside them is `suitable`.
     """
 
     def __init__(self, state: State, pod: int, cycle: CycleState) -> None:
@@ -80,6 +83,9 @@ class PodFilters:
         self.suitable, self.tolerated = self._narrowed(self.order.stateful, self.suitable, self.tolerated)
         if cycle.excluded_nodes is not None:
             self.suitable = self.suitable & ~cycle.excluded_nodes
+        self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.order.names else None
+        if self.tie:
+            self.suitable = self.suitable & self.tie.nodes
 
     def passing(self, plugin: FilterPlugin, nodes: Bools) -> Bools:
         """Return those of some nodes that pass a filter."""

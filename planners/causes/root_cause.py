@@ -41,9 +41,9 @@ from .scopes import names_its_node, scope_of, selector_of
 from .shortages import shortage
 from .unavailable_nodes import (
     bootstrap_facts,
-    fitting_but_for_issues,
     issue_facts,
     likeliest_host,
+    lost_capacity,
     node_issues,
     reserving_taint,
     unreserved_with_issues,
@@ -102,18 +102,28 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
         return RootCause("quota", fact("quota", quota=exceeded[0].what))
     if rejection is not None:
         return RootCause("quota", fact("message", rejection.message))
+    cause = _filtered(filters, cycle.excluded_nodes, among)
+    if filters.tie and cause.fact.scope:
+        scope = fact("claim-nodes", claim=filters.tie.claims, location=filters.tie.location)
+        kind = "pinned" if cause.kind == "capacity" and filters.tie.nodes.sum() == 1 else cause.kind
+        return RootCause(kind, cause.fact.model_copy(update={"scope": scope}))
+    return cause
+
+
+def _filtered(filters: PodFilters, excluded: Bools | None, among: Bools | None) -> RootCause:
+    """Return the cause of a pod that reaches the filters; PreFilter has `excluded` some nodes by name."""
+    state, cluster, i = filters.state, filters.state.cluster, filters.pod
     nodes = filters.suitable & filters.tolerated & (True if among is None else among)
     if not np.count_nonzero(nodes):
-        return _permanent_cause(filters, cycle.excluded_nodes, among)
+        return _permanent_cause(filters, excluded, among)
     if cause := _transient_cause(filters, nodes):
-        if np.count_nonzero(unavailable := fitting_but_for_issues(filters, among)):
-            return cause.with_facts(fact("would-fit", also=issue_facts(cluster, unavailable)))
-        return cause
+        return cause.with_facts(*lost) if (lost := lost_capacity(filters, among)) else cause
+    framework = framework_for(cluster, i)
     if state.nominated and not len(framework.filter_all(state, i, nominated=True).feasible):
         nominees = (cluster.pods[j].key for j, n in state.nominated.items() if nodes[n])
         return RootCause("terminating", fact("reserved", *nominees))
     if gang_of(cluster, i) is not None or group_of(cluster, i) is not None:
-        return RootCause("gang", fact("gang"))
+        return RootCause("gang", fact("gang", also=lost_capacity(filters, among)))
     return RootCause("order", fact("unused"))
 
 
@@ -166,6 +176,8 @@ def _permanent_cause(filters: PodFilters, excluded: Bools | None, among: Bools |
             confinement = _confined(cluster, i, plugin.name) if is_confined else None
             return confinement or RootCause("nodes", _unmatched(filters, plugin, nodes))
         nodes = passing
+    if (tie := filters.tie) and not (nodes := nodes & tie.nodes).any():
+        return RootCause("nodes", fact("claim-elsewhere", claim=tie.claims, location=tie.location))
     tainted = _tainted(cluster, i, nodes)
     if among is not None and role_of(cluster.nodes[likeliest_host(cluster, among)]):
         tainted = fact("no-other-worker", also=[tainted])

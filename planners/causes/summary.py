@@ -11,7 +11,7 @@ from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.rules.rights import is_held
 from ...models.conditions import gap_conditions, relevant_conditions
 from ...models.lifecycle.startup import Startup, has_not_started
-from ...models.pending import PendingCause, PendingSummary, StartingPods
+from ...models.pending import PendingCause, PendingSummary, StartingPods, Victim
 from ...models.tiers import kind_of
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.deadline import Deadline, OutOfTime
@@ -204,6 +204,7 @@ def pending_summary(
         starting=starting,
         observations=recorded,
         ineffective_selectors=selectors,
+        victims=tuple(Victim(**dict(each)) for each in sorted(plan.evictions, key=lambda e: not e.violates)),
     )
 
 

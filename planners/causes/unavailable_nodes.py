@@ -18,6 +18,7 @@ from ...models.lifecycle.node_states import (
     STARTING,
     UNINITIALISED,
     NodeIssue,
+    is_down,
     issue_of_taint,
     issues_of,
     role_of,
@@ -60,13 +61,33 @@ def unreserved_with_issues(cluster: Cluster, i: int) -> Bools:
     return mask
 
 
+def _with_issues(filters: PodFilters, among: Bools | None) -> Bools:
+    nodes = filters.suitable & ~filters.tolerated & (True if among is None else among)
+    return nodes & unreserved_with_issues(filters.state.cluster, filters.pod) if nodes.any() else nodes
+
+
 def fitting_but_for_issues(filters: PodFilters, among: Bools | None) -> Bools:
     """Return the nodes, `among` some, that reject a pod only because of their issues."""
-    nodes = filters.suitable & ~filters.tolerated & (True if among is None else among)
-    if nodes.any():
-        nodes &= unreserved_with_issues(filters.state.cluster, filters.pod)
+    nodes = _with_issues(filters, among)
     plugin, nodes = filters.last_transient(nodes) if nodes.any() else (None, nodes)
     return nodes & (plugin is None)
+
+
+def lost_capacity(filters: PodFilters, among: Bools | None) -> tuple[Fact, ...]:
+    """Name the nodes `fitting_but_for_issues`, or else those that are down, whose pods cannot end."""
+    cluster = filters.state.cluster
+    if not (nodes := _with_issues(filters, among)).any():
+        return ()
+    if (fitting := fitting_but_for_issues(filters, among)).any():
+        return (fact("would-fit", also=issue_facts(cluster, fitting)),)
+    is_large = (cluster.allocatable >= np.array(cluster.pods[filters.pod].request)[:, None]).all(axis=0)
+    down = nodes & _down(cluster) & is_large
+    return (fact("lost-nodes", also=issue_facts(cluster, down)),) if down.any() else ()
+
+
+@cached(Dependency.NODES | Dependency.TAINTS)
+def _down(cluster: Cluster) -> Bools:
+    return np.array([is_down(node) for node in cluster.nodes], dtype=np.bool_)
 
 
 def likeliest_host(cluster: Cluster, nodes: Bools) -> int:

@@ -18,11 +18,11 @@ from ...framework.index.shortfalls import format_rounded_amount
 from ...models.lifecycle.node_states import DOWN_REMEDY
 from ...models.pending import PendingCause
 from ...models.results.drain import Drain, DrainBaseline, Obstacle
-from ..diagnosis.advice import CHECK, drain_fix_lines
+from ..diagnosis.advice import CHECK, command_lines, drain_fix_lines
 from ..diagnosis.details import detail_lines
 from ..rounds.exposure import exposure_warnings
 from ..terminal.assumptions import assumptions_section
-from ..terminal.entries import Indented
+from ..terminal.entries import Entry, Indented, entry_lines
 from ..terminal.output import section
 from ..terminal.section import RowGroup
 from ..terminal.text import LongText, count, listed
@@ -141,7 +141,7 @@ def _obstacles(answer: Drain) -> list[RenderableType]:
     if answer.once_open is not None:
         also = ", and no drained node is down" if answer.down else ""
         parts.append(Text(f"  Once each of these PDBs allows one disruption{also}: {answer.once_open}."))
-    return [*parts, *(Indented(Text(line), 2) for line in _advice(answer))]
+    return [*parts, *entry_lines(Entry((), "", list(_advice(answer)), command_lines(answer.fixes or ())), 2)]
 
 
 def _advice(answer: Drain) -> Iterator[str]:
@@ -154,8 +154,8 @@ def _advice(answer: Drain) -> Iterator[str]:
         yield "No fix was found for the whole drain."
     elif answer.verdict != "possible" and not answer.stats.interrupted:
         yield "No fix was found in time; a higher --time-limit tries more."
-        if any(pod.blocks for pod in answer.staying):
-            yield f"{CHECK}: --leave-unmovable drains around the pods that may not move"
+    if not answer.fixes and any(pod.blocks for pod in answer.staying):
+        yield f"{CHECK}: --leave-unmovable drains around the pods that may not move, but empties no such node"
 
 
 def _blocked_pods(answer: Drain) -> Iterator[tuple[str, str, Sequence[str], Sequence[str]]]:

@@ -4,7 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ...models.inputs.step_costs import ADD_NODE
+from ...models.fix_ranking import Concession, concession_of
+from ...models.inputs.step_costs import ADD_NODE, MOVE, REPAIR
 from ...models.pending import Fix, PendingCause, Stall, SuggestedStep
 from ...models.plan_model import VerdictCondition
 from ...models.results.drain import DrainFix
@@ -15,19 +16,42 @@ CHECK: Final = "check (unconfirmed)"
 """The label of all other advice."""
 
 
-def chosen_fixes(cause: PendingCause) -> list[Fix]:
-    """Return the cheapest fix, and the alternative that places the most pods."""
-    fixes = cause.fixes or ()
-    return [*fixes[:1], *sorted(fixes[1:], key=lambda fix: -fix.places)[:1]]
-
-
 def advice_lines(cause: PendingCause, n_pods: int) -> list[str]:
-    """Return the fixes of a cause of `n_pods` pods, and then what else to check."""
-    lines = _fix_lines(_fix_text(fix, n_pods) for fix in chosen_fixes(cause))
+    """Return the fixes of a cause of `n_pods` pods and what to check, which precedes dropping a rule."""
+    fixes, checks = cause.fixes or (), []
     if change := cause.unconfirmed:
-        doubt = stalls_text(change.stalls) or "its rollout was not played"
-        lines.append(f"{CHECK}: {_fix_text(change, n_pods)}; but {doubt}")
-    return lines + ([f"{CHECK}: {cause.remedy}"] if cause.remedy else [])
+        doubt = doubt_text(change) or "its rollout was not played"
+        checks.append(f"{CHECK}: {_fix_text(change, n_pods)}; but {doubt}")
+    checks += [f"{CHECK}: {cause.remedy}"] if cause.remedy else []
+    lines = _fix_lines(_fix_text(fix, n_pods) for fix in fixes)
+    return checks + lines if fixes and concession_of(fixes[0].steps) is Concession.DROPS else lines + checks
+
+
+def command_lines(fixes: Sequence[Fix | DrainFix], max_lines: int | None = None) -> list[str]:
+    """Return the commands of the first fix that has any, unless they are too long."""
+    for ordinal, fix in zip(("first", "second", "third"), fixes, strict=False):
+        lines = "\n".join(fix.kubectl).splitlines()
+        if any(not line.startswith("#") for line in lines):
+            verb = "start" if any(step.kind == REPAIR for step in fix.steps) else "apply"
+            title = f"to {verb} the {ordinal} fix:" if len(fixes) > 1 else f"to {verb} the fix:"
+            return [] if max_lines and len(lines) > max_lines else [title, *(f"  {line}" for line in lines)]
+    return []
+
+
+def doubt_text(fix: Fix) -> str:
+    """Say why a change is no fix; empty if no reason is known."""
+    if fix.stalls or not fix.needs_plan:
+        return stalls_text(fix.stalls)
+    is_move = all(step.kind == MOVE for step in fix.steps)
+    return "kube-scheduler alone does not find that plan" + (
+        " (see rebalance --goal admit)" if is_move else ""
+    )
+
+
+def loss_texts(steps: Iterable[SuggestedStep]) -> list[str]:
+    """Say what is lost with the rules that some steps drop."""
+    losses = dict.fromkeys(step.loss for step in steps if step.loss)
+    return [f"drawback: {', and '.join(losses)}"] if losses else []
 
 
 def drain_fix_lines(fixes: Iterable[DrainFix]) -> list[str]:
@@ -53,15 +77,18 @@ def _steps_text(steps: Sequence[SuggestedStep]) -> str:
         if step.kind == ADD_NODE:
             nodes = "a node" if number == 1 else f"{number} nodes"
             texts.append(f"add {nodes} like {step.object.removeprefix('Node ')}")
+        elif step.kind == MOVE:
+            texts.append(step.text.replace(" it ", f" {step.object.removeprefix('Pod ')} ", 1))
         else:
             texts.append(f"{step.text} ({step.object})" if step.object else step.text)
     if (others := len(texts) - _MAX_STEPS) > 1:
         texts[_MAX_STEPS:] = [f"{others} more changes (see -o json)"]
-    return " and ".join(texts)
+    return "; ".join([" and ".join(texts), *loss_texts(steps)])
 
 
 def _fix_text(fix: Fix, n_pods: int) -> str:
-    effects = [f"places {fix.places} of the {n_pods}"] if n_pods > 1 else []
+    effects = [f"cordon {listed(fix.cordoned, 3)} meanwhile"] if fix.cordoned else []
+    effects += [f"places {fix.places} of the {n_pods}"] if n_pods > 1 and fix.places else []
     effects += [f"preempts {listed(fix.evicted, 3)}"] if fix.evicted else []
     effects += ["unless pods that the input lacks hold the capacity"] if fix.partial else []
     return "; ".join([_steps_text(fix.steps), *effects, *_condition_texts(fix.conditions)])

@@ -11,10 +11,13 @@ from ...models.pending import (
     GangSize,
     Holder,
     NoPreemption,
+    PartialGang,
     PendingCause,
     Rejection,
 )
 from ..terminal.text import count, listed
+from .advice import CHECK
+from .wording import remedy_of, text_of
 
 _WRONG_UNIT: Final = 20
 """A request of so many nodes is probably a slip, such as `cpu: 500` for `500m`."""
@@ -27,31 +30,38 @@ def detail_lines(cause: PendingCause, *, named: bool = False) -> Iterator[str]:
     if details.gang:
         yield _gang_text(details.gang)
     if nearest := details.nearest:
-        named = named or len(cause.pods) > 1
+        start = _beside_text(details.beside) if details.beside else ""
+        named = named or len(cause.pods) > 1 or details.pod not in cause.pods
         subject = details.pod if named else "it"
         if details.amounts:
-            yield f"{subject} {_shortage_text(details, nearest.node)}"
+            yield f"{start}{subject} {_shortage_text(details, nearest.node)}"
         else:
-            users = f"; its devices are held by {listed(each.name for each in details.holders)}"
+            users = f"; its devices are held by {listed(map(_holder_text, details.holders))}"
             place = f"for {subject} on" if named else "on"
-            yield f"{place} {nearest.node}: {_rejection_text(nearest)}{users if details.holders else ''}"
+            text = _rejection_text(nearest) + (users if details.holders else "")
+            yield f"{start}{place} {nearest.node}: {text}"
+    for fact in details.facts:
+        yield text_of(fact) + (f"; {CHECK}: {remedy}" if (remedy := remedy_of(fact)) else "")
     names_other_nodes = cause.fact is not None and any(each.rule == "would-fit" for each in cause.fact.tree())
     if details.second and not names_other_nodes:
         merit = "has enough" if details.amounts else "satisfies this rule"
-        yield f"{details.second.node} {merit}, but: {_rejection_text(details.second)}"
+        merit = "has free devices" if nearest and nearest.plugin == names.DYNAMIC_RESOURCES else merit
+        holders = listed(map(_holder_text, details.second.holders))
+        held = f"; held by {holders}" if holders else ""
+        yield f"{details.second.node} {merit}, but: {_rejection_text(details.second)}{held}"
     if details.preemption:
         yield _preemption_text(details.preemption)
 
 
 def with_details(cause: PendingCause) -> str:
-    """Return a cause and its numbers as one text, for a table's cell."""
-    return "; ".join([cause.text, *detail_lines(cause)])
+    """Return a cause and its numbers as lines, for a table's cell."""
+    return "\n".join([cause.text, *detail_lines(cause)])
 
 
 def _shortage_text(details: CauseDetails, node: str) -> str:
     first = details.amounts[0]
     is_too_large = first.needed > first.allocatable
-    if details.candidates > 1:
+    if details.candidates > 1 and not details.beside:
         node = f"the {'largest' if is_too_large else 'best'} of {details.candidates} nodes, {node},"
     if is_too_large:
         amounts = [each for each in details.amounts if each.needed > each.allocatable]
@@ -67,7 +77,12 @@ def _shortage_text(details: CauseDetails, node: str) -> str:
         text += (
             f"; its {'slots are' if first.resource == 'pods' else f'{first.resource} is'} held by {holders}"
         )
-    if len(details.amounts) == 1 and details.candidates > 1 and first.total_free >= first.needed:
+    if (
+        len(details.amounts) == 1
+        and details.candidates > 1
+        and not details.beside
+        and first.total_free >= first.needed
+    ):
         text += f"; together the nodes have {_number(first, first.total_free)} free"
     return text
 
@@ -82,9 +97,9 @@ def _needed(amount: Amount) -> str:
     )
 
 
-def _holder_text(holder: Holder, amount: Amount) -> str:
+def _holder_text(holder: Holder, amount: Amount | None = None) -> str:
     name = f"{holder.pods} pods in {holder.name}" if holder.pods > 1 else holder.name
-    remarks = [] if amount.resource == "pods" else [_number(amount, holder.amount)]
+    remarks = [] if amount is None or amount.resource == "pods" else [_number(amount, holder.amount)]
     remarks += ["terminating"] if holder.terminating else []
     return f"{name} ({', '.join(remarks)})" if remarks else name
 
@@ -102,6 +117,12 @@ def _rejection_text(rejection: Rejection) -> str:
         (item["what"], str(item.get("pods", item["text"]))): item for item in reversed(rejection.missing)
     }
     return "; ".join(map(text, reversed(distinct.values())))
+
+
+def _beside_text(gang: PartialGang) -> str:
+    place = f" in {gang.domain}" if gang.domain else " placed"
+    tie = f" (it must stay with {listed(gang.running)})" if gang.running and gang.domain else ""
+    return f"with {count(gang.members, 'member')} of {gang.group}{place}{tie}, "
 
 
 def _gang_text(gang: GangSize) -> str:

@@ -11,21 +11,19 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models.fact_rules import FactRule
-from ...models.inputs.step_costs import REPAIR
-from ...models.pending import Fix, PendingCause, PendingSummary, StartingPods
+from ...models.pending import PendingCause, PendingSummary, StartingPods
 from ..terminal.entries import Entry, entries_section
+from ..terminal.evictions import evictions_section
 from ..terminal.text import count
 from ..terminal.view import EVERYTHING, View
-from .advice import CHECK, advice_lines, chosen_fixes
+from .advice import CHECK, advice_lines, command_lines
 from .details import detail_lines
 from .evidence import contradicted_pods, evidence_section, quoted, selectors_section
 
 _MAX_CAUSES: Final = 10
 _MAX_EMBEDDED_CAUSES: Final = 3
-_MAX_WITH_KUBECTL: Final = 2
-"""With more causes than this, the commands of their fixes would fill the screen."""
-_MAX_KUBECTL_LINES: Final = 3
-_MAX_KUBECTL_COMMANDS: Final = 2
+_COMMAND_LINES: Final = 14
+"""The lines for commands, which the causes share."""
 
 _EXPLAIN: Final = "explain {source} {pod}"
 _SUGGEST: Final = "suggest {source} {pod}"
@@ -86,6 +84,7 @@ def pending_report(summary: PendingSummary, view: View = EVERYTHING) -> Renderab
         Text.assemble((summary.instance, "bold"), ": ", _headline(summary)),
         *view.filter_note,
         *(line for section in sections for line in section),
+        *evictions_section("Pods that kube-scheduler preempts", summary.victims, view),
         *([] if summary.complete else _unfinished_search(summary, view)),
         *entries_section("Scheduled, but not started", starting, view, _MAX_CAUSES),
         *selectors_section(summary.ineffective_selectors, view),
@@ -157,22 +156,10 @@ def causes_section(
     sizes = {cause.pods[0]: len(cause.pods) for cause in causes}  # a fix counts the hidden pods too
     entries = []
     for cause in ranked:
-        fixes = chosen_fixes(cause)
         lines = [*detail_lines(cause), *advice_lines(cause, sizes.get(cause.pods[0], 0))]
-        steps = (
-            _kubectl_lines(fixes[0]) if fixes and (view.show_all or len(ranked) <= _MAX_WITH_KUBECTL) else []
+        steps = command_lines(
+            cause.fixes or (), None if view.show_all else max(_COMMAND_LINES // len(ranked), 1)
         )
         steps += [f"next: {next_command(cause, view.source, comparing=comparing)}"] if commands else []
         entries.append(Entry(cause.pods, cause.text, lines, steps))
     return entries_section(title, entries, view, limit + len(late_order))
-
-
-def _kubectl_lines(fix: Fix) -> list[str]:
-    """Return the commands that apply a fix, with their comments, if there are some and they are few."""
-    if any(step.kind == REPAIR for step in fix.steps):  # its commands only inspect the node
-        return []
-    lines = "\n".join(fix.kubectl).splitlines()
-    n_commands = sum(not line.startswith("#") for line in lines)
-    if len(lines) > _MAX_KUBECTL_LINES or not 0 < n_commands <= _MAX_KUBECTL_COMMANDS:
-        return []
-    return ["to apply the fix:", *(f"  {line}" for line in lines)]

@@ -32,6 +32,7 @@ _SCOPES: Final[_Words] = {
     "volume-zone": ("eligible nodes in the volumes' zone ({location})", ""),
     "volume-nodes": ("nodes that hold the local volumes", ""),
     "free-volume-nodes": ("eligible nodes with a free volume for each claim", ""),
+    "claim-nodes": ("nodes that reach the shared ResourceClaim {claim} ({location})", ""),
 }
 _BEFORE_ANY_NODE: Final[_Words] = {
     "queue": ("{reason}", ""),
@@ -114,6 +115,7 @@ _NODES: Final[_Words] = {
     "cordoned": ("all {scope} are cordoned", ""),
     "unavailable": ("none of the {scope} is available: {also}", ""),
     "would-fit": ("there is free capacity, but {also}", ""),
+    "lost-nodes": ("capacity is missing because {also}", ""),
     "node-issue": ("{objects} {are} {state}", "{repair}"),
     "excluded-agent": ("", "if the node needs DaemonSet {objects}, let that tolerate {taint}"),
     "bootstrap": (
@@ -254,9 +256,27 @@ _CAPACITY: Final[_Words] = {
         "",
         "raise the kubelet's maxPods, if the pod network has addresses for more, or remove pods",
     ),
+    "too-small": ("{objects} {are} too small for that {resource} request, even if empty", ""),
     "small-node": ("", "enlarge the node, or {controller}"),
     "full-node": ("", "lower the requests of the pods there, enlarge the node, or {controller}"),
     "devices": ("no free devices for the ResourceClaims on {scope}", ""),
+    "claim-elsewhere": (
+        "the shared ResourceClaim {claim} is allocated on {location}, and no eligible node reaches it",
+        "stop the claim's other users, so that it is allocated again, or give each pod a claim of its own",
+    ),
+    "tainted-device": (
+        "device {objects} {are} tainted with {taint} by {origin}",
+        "repair the device and remove the taint, or let the request tolerate it",
+    ),
+    "idle-claim": (
+        "ResourceClaim {objects} {are} holding matching devices for no running pod of the input",
+        "delete the claim if it is left over",
+    ),
+    "no-slices": (
+        "{objects} {do} not publish devices of {origin}",
+        "inspect the driver if it should run there",
+    ),
+    "broken-pool": ("device pool {objects} is faulty: {reason}", "read the log of its driver"),
     "may-evict": ("", "with --evict, more may fit by preemption"),
 }
 _OTHER_PODS: Final[_Words] = {

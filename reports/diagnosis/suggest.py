@@ -18,9 +18,10 @@ from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
 from ..terminal.text import count, listed
-from .advice import CHECK, stalls_text
+from .advice import CHECK, doubt_text, loss_texts, stalls_text
 
 if TYPE_CHECKING:
+    from ...models.pending import SuggestedStep
     from ...models.results.suggest import SuggestDocument, Suggestion, Suggestions
 
 _STYLES = {"placed": "green", "suggestions": "yellow"}
@@ -64,7 +65,7 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
         (
             answer.subject,
             str(len(answer.alike)),
-            "; ".join(f"{step.text} ({step.object})" for step in answer.suggestions[0].steps)
+            "; ".join(f"{step.text} ({step.object})" for step in _steps(answer.suggestions[0]))
             if answer.suggestions
             else _verdict(answer),
         )
@@ -74,7 +75,7 @@ def _overview(document: SuggestDocument) -> list[RenderableType]:
     return [
         *section(
             "Answers",
-            ("subject", "similar pods", "cheapest change found"),
+            ("subject", "similar pods", "best change found"),
             rows,
             right_aligned=(1,),
             plural_noun="answers",
@@ -103,7 +104,7 @@ def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[Rende
         lines.append(Text(f"Blocked by: {listed(answer.blocking, 4)}"))
     lines += _step_table(answer)
     for number, suggestion in enumerate(answer.suggestions, start=1):
-        lines += _suggestion_details(number, suggestion)
+        lines += _suggestion_details(number, suggestion, answer.suggestions[number:])
     if answer.answer != "placed":
         lines.append(Text(f"\n{_search_summary(document, answer)}", "dim"))
     return lines
@@ -121,35 +122,41 @@ def _verdict(answer: Suggestions) -> str:
             return "stays pending; time ran out before a helpful change was found"
 
 
+def _steps(suggestion: Suggestion) -> tuple[SuggestedStep, ...]:
+    return (suggestion.fix or suggestion).steps
+
+
 def _step_table(answer: Suggestions) -> list[RenderableType]:
     """Return a row for each step. Only a suggestion's first row shows its number and cost."""
     rows = [
         (
             str(number) if position == 0 else "",
-            str(suggestion.cost) if position == 0 else "",
+            str(sum(each.cost for each in _steps(suggestion))) if position == 0 else "",
             step.text,
             step.object,
         )
         for number, suggestion in enumerate(answer.suggestions, start=1)
-        for position, step in enumerate(suggestion.steps)
+        for position, step in enumerate(_steps(suggestion))
     ]
     return section(
         "Suggested changes", ("", "cost", "step", "of"), rows, right_aligned=(0, 1), plural_noun="steps"
     )
 
 
-def _suggestion_details(number: int, suggestion: Suggestion) -> list[RenderableType]:
+def _suggestion_details(
+    number: int, suggestion: Suggestion, later: tuple[Suggestion, ...]
+) -> list[RenderableType]:
     nodes = sorted(set(suggestion.placed.values()))
-    parts = [f"goes to {listed(nodes, 3)}"]
+    parts = [f"goes to {listed(nodes, 3)}", *loss_texts(suggestion.steps)]
     if suggestion.also_placed:
         parts.append(f"{count(len(suggestion.also_placed), 'similar pod')} would run too")
     if suggestion.evicted:
         parts.append(f"{listed(suggestion.evicted, 3)} would be evicted")
     if suggestion.left_out:
         parts.append(f"{listed(suggestion.left_out, 3)} would be left unscheduled")
-    if suggestion.stalls:
-        parts.append(f"but {stalls_text(suggestion.stalls)}")
-    if not suggestion.cheapest:
+    if doubt := doubt_text(suggestion.fix) if suggestion.fix else stalls_text(suggestion.stalls):
+        parts.append(f"but {doubt}")
+    if not suggestion.cheapest and all(suggestion.cost <= each.cost for each in later):
         parts.append("a cheaper change may exist")
     if not suggestion.proven:
         parts.append("the plan is not proven optimal")
@@ -182,6 +189,8 @@ def _search_summary(document: SuggestDocument, answer: Suggestions) -> str:
         claim += " and leaves no other pod worse off"
     if not answer.suggestions[0].cheapest:
         claim = "A cheaper one than the first may exist"
+    if any(each.cost < answer.suggestions[0].cost for each in answer.suggestions):
+        claim = "Confirmed changes that give up least come first, even if they cost more"
     end = "; there is no further alternative" if answer.complete else ""
     beyond = f" Beyond them, {CHECK}: {answer.remedy}" if answer.remedy else ""
     return f"{claim}{end}. {steps_text}{beyond}"

@@ -13,7 +13,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...models import tiers as tier_names
-from ...models.plan import ComparedPod, ComparedTier, Comparison, Hindsight, Plan
+from ...models.plan import ComparedPod, ComparedTier, Comparison, Eviction, Hindsight, Plan
 from ...models.tiers import is_built_in_cost
 from ..diagnosis.pending import causes_section
 from ..terminal.output import section
@@ -77,6 +77,7 @@ def comparison_report(comparison: Comparison, view: View = EVERYTHING) -> Render
         *exposure_section(comparison),
         *_soft_constraints(comparison),
         *_pods(comparison, view),
+        *_victims(comparison, view),
         *_without_evictions(comparison, view),
     )
 
@@ -274,6 +275,23 @@ def _pods(comparison: Comparison, view: View) -> list[RenderableType]:
     ]
     columns = ("pod", "greedy", "optimal", "")
     return view.table("Pods that differ", columns, rows, nodes=(1, 2), kinds=[row[-1:] for row in rows])
+
+
+def _victims(comparison: Comparison, view: View) -> list[RenderableType]:
+    """List the victims that only one plan has, and those whose PDB a plan violates, which come first."""
+    plans = [{each.pod: each for each in plan.evictions} for plan in (comparison.greedy, comparison.optimal)]
+
+    def fate(eviction: Eviction | None) -> str:
+        if eviction is None:
+            return "stays"
+        return f"evicted, violating PDB {listed(eviction.violates, 2)}" if eviction.violates else "evicted"
+
+    violating = {pod for plan in plans for pod, each in plan.items() if each.violates}
+    pods = sorted(violating) + sorted((plans[0].keys() ^ plans[1].keys()) - violating)
+    either = plans[0] | plans[1]
+    rows = [(pod, either[pod].node, *(fate(plan.get(pod)) for plan in plans)) for pod in pods]
+    title, columns = "Victims that differ or violate a PDB", ("pod", "node", "greedy", "optimal")
+    return view.table(title, columns, rows, nodes=(1,), kinds=[row[2:] for row in rows])
 
 
 def _without_evictions(comparison: Comparison, view: View) -> list[RenderableType]:

@@ -18,6 +18,7 @@ from rich.text import Text
 from ...models.plan import Fallback, Limits, Plan, Tier
 from ...models.tiers import level_tier
 from ..diagnosis.pending import causes_section
+from ..terminal.evictions import evictions_section
 from ..terminal.output import section
 from ..terminal.page import ROWS
 from ..terminal.section import RowGroup
@@ -48,7 +49,7 @@ def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
         *causes_section("Why pods stay pending", plan.pending_causes, view),
         *tiers_section([tier for tier in plan.tiers if not is_trivial(tier)]),
         *(_placements_in_detail(plan, view) if view.wide else _placements_by_node(plan, view)),
-        *_evictions(plan, view),
+        *evictions_section("Evictions", plan.evictions, view),
         *_pod_groups(plan, view),
         *_allocations(plan, view),
         *_fallbacks(plan, view),
@@ -191,18 +192,6 @@ def _placements_in_detail(plan: Plan, view: View) -> list[RenderableType]:
     by_node = sorted(plan.placed().items(), key=lambda item: (item[1], item[0]))
     rows = [(pod, node, ", ".join(victims.get(pod, ()))) for pod, node in by_node]
     return view.table("Placements", ("pod", "node", "victims"), rows, nodes=(1,))
-
-
-def _evictions(plan: Plan, view: View) -> list[RenderableType]:
-    wasted = "none (wasted)"
-    rows = [
-        (e.pod, e.node, e.preemptor or Text(wasted), Text(listed(e.violates), style="red"))
-        for e in plan.evictions
-    ]
-    # A long table merges evictions whatever their node and preemptor, but keeps wasted ones apart.
-    kinds = [("" if e.preemptor else wasted, listed(e.violates)) for e in plan.evictions]
-    columns = ("pod", "node", "preemptor", "violates")
-    return view.table("Evictions", columns, rows, "evictions", nodes=(1,), kinds=kinds)
 
 
 def _pod_groups(plan: Plan, view: View) -> list[RenderableType]:

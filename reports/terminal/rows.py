@@ -26,7 +26,7 @@ def wraps_rows(target: Console) -> bool:
 
 
 class Rows:
-    """A table's rows. If long names squeeze a column of sentences, each row becomes a block of lines.
+    """A table's rows. If they overflow or squeeze a column of sentences, each row becomes a block of lines.
 
     Parameters
     ----------
@@ -83,7 +83,7 @@ class Rows:
                     yield from target.render(line, options.update(width=width))
 
     def _widths(self, target: Console, max_width: int) -> tuple[list[int], bool]:
-        """Return column widths, never below the longest word, and whether a column is squeezed."""
+        """Return column widths, never below the longest word, and whether they are too tight."""
         wide = target.options.update(width=ANY_WIDTH)
         cells = [[Text(heading) for heading in self._columns], *self._rows]
         measurements = [
@@ -104,4 +104,6 @@ class Rows:
             one_step_narrower = min(next_widest, widths[widest] - 1)
             widths[widest] = max(min_widths[widest], fitting_width, one_step_narrower)
         pairs = zip(widths, natural, strict=True)
-        return widths, any(full > width * max(2, width / _WIDTH_PER_LINE) for width, full in pairs)
+        return widths, sum(widths) > available or any(
+            full > width * max(2, width / _WIDTH_PER_LINE) for width, full in pairs
+        )

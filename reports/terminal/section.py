@@ -4,7 +4,7 @@ Excess rows are merged if they are of the same *kind*, which means that their `R
 if their pods belong to the same workload. Otherwise they are replaced by a count.
 """
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Final, NamedTuple
@@ -62,7 +62,8 @@ class RowGroup(NamedTuple):
     names : sequence of str
         The names in the row's first cell.
     cells : tuple of str
-        The remaining cells of the grouped row. Rows with equal cells are grouped.
+        The remaining cells of the grouped row. Rows with equal cells are grouped. An empty cell stands for
+        any value, and shows examples.
     """
 
     names: Sequence[str]
@@ -83,7 +84,7 @@ class Section:
     noun: str
 
     def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
-        """Render the title, the table and a count of omitted rows."""
+        """Render the title, the columns that have content, and a count of omitted rows."""
         layout, limit = (target.layout, target.rows) if isinstance(target, Page) else (Layout(), ROWS)
         if self.max_rows is not None:
             limit = self.max_rows
@@ -98,7 +99,13 @@ class Section:
             ]
         # Plain text becomes Text: a tier's square brackets are not rich's markup.
         cells = [[Text(str(cell)) if isinstance(cell, str) else cell for cell in row] for row in rows]
-        yield Rows(self.columns, cells, self.right, headings=layout.headers)
+        used = [k for k in range(len(self.columns)) if k == 0 or any(str(row[k]) for row in cells)]
+        yield Rows(
+            [self.columns[k] for k in used],
+            [[row[k] for k in used] for row in cells],
+            [position for position, k in enumerate(used) if k in self.right],
+            headings=layout.headers,
+        )
         if footer:
             yield Text(f"  {footer}", style="dim")
 
@@ -141,7 +148,10 @@ class Section:
         kinds = _by_kind(self.row_groups[ungrouped:])
         frequent = sorted(kinds.items(), key=lambda item: -len(item[1]))  # stable: ties keep their order
         shown, hidden = truncate(frequent, limit - ungrouped)
-        grouped = [(self._example(names), *cells) for cells, names in shown]
+        members: dict[tuple[str, ...], list[Sequence[RenderableType]]] = {}
+        for group, row in zip(self.row_groups[ungrouped:], self.rows[ungrouped:], strict=True):
+            members.setdefault(group.cells, []).append(row)
+        grouped = [(self._example(names), *_filled(cells, members[cells])) for cells, names in shown]
         total = sum(len(names) for names in kinds.values())
         omitted = f", {hidden} kinds omitted" if hidden else ""
         footer = f"{count(total, self.noun)} grouped by kind{omitted} ({_SHOW_ALL_HINT})"
@@ -154,6 +164,13 @@ class Section:
         first = ", ".join(examples[:shown])
         prefix = "such as " if len(examples) > shown else ""
         return f"{count(len(names), self.noun)}: {prefix}{first}"
+
+
+def _filled(cells: Sequence[str], rows: Sequence[Sequence[RenderableType]]) -> Iterator[str]:
+    """Yield the cells of a merged row after the first, with examples from its `rows` in the empty ones."""
+    for k, cell in enumerate(cells, start=1):
+        values = (str(row[k]) for row in rows if isinstance(row[k], str | Text))
+        yield cell or listed(dict.fromkeys(filter(None, values)), 2)
 
 
 def _by_kind(kinds: Sequence[RowGroup]) -> Mapping[tuple[str, ...], list[str]]:

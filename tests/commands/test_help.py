@@ -165,7 +165,7 @@ def test_help_says_how_to_save_a_cluster_without_the_long_dump_command(command):
 
 
 def test_dump_has_every_kind_that_is_read():
-    resources = set(re.split("[ ,]", " ".join(DUMP_TO_FILE)))
+    resources = set(re.split(r"[\s,']", " ".join(DUMP_TO_FILE)))
     assert all({item.name, item.resource} & resources for item in REQUESTED_KINDS)
     assert set(KINDS) - {item.kind for item in REQUESTED_KINDS} == {
         "KubeSchedulerConfiguration",
@@ -182,7 +182,8 @@ def test_docs_show_only_the_standard_dump_commands(page):
     shown = re.findall(
         r"^ +((?:echo .*)?kubectl get (?!pod ).*)$", page.read_text(encoding="utf-8"), re.MULTILINE
     )
-    assert shown in ([], list(DUMP_TO_FILE))
+    assert set(shown) <= set(DUMP_TO_FILE)
+    assert not shown or "\n".join(DUMP_TO_FILE).replace("\n", "\n    ") in page.read_text(encoding="utf-8")
     assert bool(shown) == (page.name == "input.md")
 
 

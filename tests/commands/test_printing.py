@@ -164,27 +164,27 @@ def test_queue_names_and_rows_follow_filters():
     assert "wait" in table
 
 
-def test_wide_table_shows_priority_class_requests_and_zone(file):
+def test_wide_table_shows_priority_requests_and_zone(file):
     text = run(*GREEDY, file, "-o", "wide", "-l", "app!=old").stdout
-    assert "  pod            priority   class   requests            node   zone   victims\n" in text
-    assert "  shop/web-0           10           3 cpu, 1Gi memory   n2\n" in text
-    assert "  default/lone         20           1 cpu               n1     east\n" in text
+    assert "  pod            priority   requests            node   zone\n" in text
+    assert "  shop/web-0           10   3 cpu, 1Gi memory   n2\n" in text
+    assert "  default/lone         20   1 cpu               n1     east\n" in text
     unscheduled_lines = text.partition("Unscheduled pods\n")[2].splitlines()
     assert unscheduled_lines[0].split() == (
-        ["pod", "priority", "class", "requests", "blocked", "by", "kube-scheduler's", "message"]
+        ["pod", "priority", "requests", "blocked", "by", "kube-scheduler's", "message"]
     )
     pods = [line.split()[0] for line in unscheduled_lines[2:] if "/" in line.partition("   ")[0]]
     assert pods == ["shop/web-1", "shop/web-2", "batch/job"]
 
 
-POD_COLUMNS = ["pod", "priority", "class", "requests"]
+POD_COLUMNS = ["pod", "priority", "requests"]
 
 
 @pytest.mark.parametrize(
     "command, columns",
     [
         (["trace", "FILE"], [*POD_COLUMNS, "result", "node", "zone", "score", "because"]),
-        (["compare"], [*POD_COLUMNS, "greedy", "zone", "optimal", "zone"]),
+        (["compare"], ["pod", "priority", "class", "requests", "greedy", "zone", "optimal", "zone"]),
         (["compare", "FILE", "--kube-version", "1.34", "--against", "1.36"], [*POD_COLUMNS, "1.34", "1.36"]),
         (["explain", "FILE", "lone"], ["node", "zone"]),
         (["study", "guard-service"], ["instance", "nodes", "pods", "running"]),

@@ -77,6 +77,11 @@ Pods that differ
   shop/web-1   pending   n1        runs only in the optimum
   shop/web-2   pending   n3        runs only in the optimum
   shop/web-0   n1        n2        different node
+
+Victims that differ or violate a PDB
+  pod        node   greedy                             optimal
+  ────────────────────────────────────────────────────────────
+  shop/old   n1     evicted, violating PDB shop/keep   stays
 """
 
 

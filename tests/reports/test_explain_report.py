@@ -108,7 +108,7 @@ no plugin rejected pod
 
 Feasible nodes, best first
   node
-  ────────
+  ────
   n
 """
 
@@ -184,8 +184,8 @@ MANY = """\
   n49                               NodeResourcesFit: Insufficient cpu      no: Preemption is not helpful for scheduling
                                       2 cpu requested, 50m of 50m free:
                                     1950m short
-  49 nodes: such as n48, n47, n46   NodeResourcesFit: Insufficient cpu
-  30 nodes: such as c00, c01, c02   NodeUnschedulable: node(s) were
+  49 nodes: such as n48, n47, n46   NodeResourcesFit: Insufficient cpu      no: Preemption is not helpful for scheduling
+  30 nodes: such as c00, c01, c02   NodeUnschedulable: node(s) were         no: Preemption is not helpful for scheduling
                                     unschedulable
   79 nodes grouped by kind (--all shows every row)
 """

@@ -31,7 +31,7 @@ Nothing changes for any pod.
 
 Tiers, most important first
   tier                     before         bound   greedy   after         bound   greedy
-  ─────────────────────────────────────────────────────────────────────────────────────────
+  ─────────────────────────────────────────────────────────────────────────────────────
   scheduled[priority=10]        1   1 (counted)        1       1   1 (counted)        1
 
 test

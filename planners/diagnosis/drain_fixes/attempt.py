@@ -11,6 +11,7 @@ from ....solver.timetable import Timetable
 from ...comparison.rollouts import with_rollouts
 from ...disruption.moves.drain import plan_drain
 from ...disruption.new_pods import with_new_pods_running
+from ..suggest.kubectl import budget_deletions, kubectl_lines
 from ..suggest.rollout_trial import try_rollouts
 
 if TYPE_CHECKING:
@@ -26,18 +27,23 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Proposal:
-    """Some steps, as `changes` of the cluster or as other `options`."""
+    """Some steps, as `changes` of the cluster, `deleted_budgets` or other `options`.
+
+    `kubectl` has their commands, unless these follow from `changes`.
+    """
 
     steps: tuple[SuggestedStep, ...]
     changes: tuple[Change, ...] = ()
     options: DrainOptions | None = None
+    deleted_budgets: tuple[str, ...] = ()
+    kubectl: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, eq=False)
 class Attempt:
     """The drain's `answer` in the cluster and with the options that some `steps` lead to.
 
-    Those steps have added the `new_nodes`.
+    Those steps have added the `new_nodes`, and have the commands `kubectl`.
     """
 
     snapshot: Snapshot
@@ -45,6 +51,7 @@ class Attempt:
     answer: Drain
     steps: tuple[SuggestedStep, ...] = ()
     new_nodes: tuple[str, ...] = ()
+    kubectl: tuple[str, ...] = ()
 
     @property
     def succeeds(self) -> bool:
@@ -54,10 +61,17 @@ class Attempt:
     def after(self, proposal: Proposal, search: SolveOptions, deadline: Deadline) -> Attempt | None:
         """Return the next attempt; None if the change is invalid, stalls a rollout or strands a new pod."""
         snapshot, steps, new_nodes = self.snapshot, (*self.steps, *proposal.steps), self.new_nodes
+        kubectl = (*self.kubectl, *proposal.kubectl, *budget_deletions(proposal.deleted_budgets))
+        if deleted := proposal.deleted_budgets:
+            kept = tuple(item for item in snapshot.pod_disruption_budgets if item.key not in deleted)
+            snapshot = replace(snapshot, pod_disruption_budgets=kept)
         if proposal.changes:
             trial = try_rollouts(snapshot, ChangeSet(name="fix", changes=proposal.changes))
             if trial is None or trial.stalls or (settled := _settled(trial.changed)) is None:
                 return None
+            further = (step.change for step in trial.further if step.change)
+            unwritten = (*(() if proposal.kubectl else proposal.changes), *further)
+            kubectl += kubectl_lines(snapshot, ChangeSet(name="fix", changes=unwritten))
             snapshot, steps = settled, (*steps, *(step.document() for step in trial.further))
             new_nodes += trial.changed.new_nodes
         options = proposal.options or self.options
@@ -68,7 +82,7 @@ class Attempt:
         )
         if answer.stats.interrupted:
             raise KeyboardInterrupt
-        return Attempt(snapshot, options, answer, steps, new_nodes)
+        return Attempt(snapshot, options, answer, steps, new_nodes, kubectl)
 
     def fix(self, conditions: tuple[VerdictCondition, ...]) -> DrainFix:
         """Describe an attempt that succeeds under some conditions."""
@@ -80,6 +94,7 @@ class Attempt:
             waits=answer.waits,
             conditional=bool(conditions),
             conditions=conditions,
+            kubectl=self.kubectl,
         )
 
 

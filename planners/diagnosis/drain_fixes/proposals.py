@@ -6,12 +6,14 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ....models.fix_ranking import OPTION, REPLICAS
 from ....models.inputs.changes import Patch, ScaleWorkload
 from ....models.inputs.step_costs import BUDGET, DEFAULT_COSTS
 from ....models.lifecycle.owners import Owners
 from ....models.pending import SuggestedStep
 from ..suggest.kubectl import budget_patch
 from .attempt import Proposal
+from .overlapping_budgets import for_overlapping_budgets
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -20,12 +22,16 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from .attempt import Attempt
 
-OPTION: Final = "option"
-"""The kind of a step that adds a flag."""
+_LOSS_BY_FLAG: Final = {
+    "--delete-emptydir-data": "the data in emptyDir volumes is lost",
+    "--ignore-host-path": "the data in hostPath volumes stays behind",
+    "--ignore-annotations": "pods that asked not to be evicted restart",
+}
 
 
 def for_unmovable_pods(attempt: Attempt) -> Iterator[Proposal]:
-    """Yield the flags that lift protections, and the one that leaves the pods in place."""
+    """Yield the changes that let pods move. Leaving them on the node is no fix."""
+    yield from for_overlapping_budgets(attempt)
     options = attempt.options
     if flags := sorted({flag for pod in attempt.answer.staying if pod.blocks for flag in pod.options}):
         old = options.moves
@@ -36,7 +42,6 @@ def for_unmovable_pods(attempt: Attempt) -> Iterator[Proposal]:
             ignore_annotations=old.ignore_annotations or "--ignore-annotations" in flags,
         )
         yield Proposal(_flag_steps(" ".join(flags)), options=replace(options, moves=moves))
-    yield Proposal(_flag_steps("--leave-unmovable"), options=replace(options, leave_unmovable=True))
 
 
 def for_closed_budgets(attempt: Attempt, obstacles: Sequence[Obstacle]) -> Iterator[Proposal]:
@@ -65,7 +70,8 @@ def for_waiting(attempt: Attempt) -> Iterator[Proposal]:
 
 
 def _flag_steps(flags: str) -> tuple[SuggestedStep, ...]:
-    return (SuggestedStep(kind=OPTION, object="", text=f"add {flags}", cost=0),)
+    loss = ", and ".join(filter(None, map(_LOSS_BY_FLAG.get, flags.split())))
+    return (SuggestedStep(kind=OPTION, object="", text=f"add {flags}", cost=0, loss=loss or None),)
 
 
 def _applied(snapshot: Snapshot, obstacle: Obstacle, remedy: Remedy) -> Proposal | None:
@@ -79,7 +85,7 @@ def _applied(snapshot: Snapshot, obstacle: Obstacle, remedy: Remedy) -> Proposal
             owners, covered = Owners(snapshot), set(obstacle.pods)
             if top := next((owners.top(pod) for pod in snapshot.pods if pod.key in covered), None):
                 step = SuggestedStep(
-                    kind="replicas",
+                    kind=REPLICAS,
                     object=f"{top.kind} {top.key}",
                     text=remedy.words,
                     cost=DEFAULT_COSTS[BUDGET],
@@ -91,7 +97,11 @@ def _applied(snapshot: Snapshot, obstacle: Obstacle, remedy: Remedy) -> Proposal
 def _budget_edit(key: str, field: str, value: int | str) -> Proposal:
     other_limit = {"minAvailable": None, "maxUnavailable": None} if isinstance(value, int) else {}
     step = SuggestedStep(
-        kind=BUDGET, object=f"PodDisruptionBudget {key}", text=f"{field} {value}", cost=DEFAULT_COSTS[BUDGET]
+        kind=BUDGET,
+        object=f"PodDisruptionBudget {key}",
+        text=f"{field} {value}",
+        cost=DEFAULT_COSTS[BUDGET],
+        loss="all its pods may be down at once" if (field, value) == ("minAvailable", 0) else None,
     )
     return Proposal((step,), (Patch(f"PodDisruptionBudget/{key}", {"spec": {**other_limit, field: value}}),))
 

@@ -13,12 +13,13 @@ from functools import cache, partial
 from typing import TYPE_CHECKING, Final
 
 from ....instances.size_limits import MAX_PODS
+from ....models.fix_ranking import OPTION, rank_of
 from ....models.inputs.changes import AddNodes
 from ....models.inputs.step_costs import ADD_NODE
 from ....solver.deadline import Deadline, OutOfTime, monotonic
 from ...interruption import Interruption
 from .attempt import Attempt, Proposal
-from .proposals import OPTION, for_closed_budgets, for_unmovable_pods, for_waiting
+from .proposals import for_closed_budgets, for_unmovable_pods, for_waiting
 from .stuck import for_stranded_pods, stuck_round
 
 if TYPE_CHECKING:
@@ -67,7 +68,8 @@ def with_drain_fixes(
         has_finished = True
     seconds = round(answer.stats.wall_seconds + monotonic() - start, 3)
     stats = answer.stats.model_copy(update={"wall_seconds": seconds, "interrupted": interruption.occurred})
-    fixes = tuple(fix_search.fixes) if fix_search.fixes or has_finished else None
+    ranked = sorted(fix_search.fixes, key=lambda fix: rank_of(fix.steps, falls_short=fix.waits > 0))
+    fixes = tuple(ranked) if ranked or has_finished else None
     return answer.model_copy(update={"fixes": fixes, "stats": stats})
 
 

@@ -19,6 +19,7 @@ from ....solver.api import solve_greedy_round
 from ..suggest.change_sets import change_set_of, changed_fields
 from ..suggest.extensions import candidates
 from ..suggest.fixes import with_replicas
+from ..suggest.kubectl import kubectl_lines
 from ..suggest.question import menu_of
 from ..suggest.requests import estimate_largest_request, with_amount
 from ..suggest.rollout_trial import on_templates
@@ -58,7 +59,7 @@ def stuck_round(attempt: Attempt, deadline: Deadline) -> SolvedRound:
 
 
 def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal]:
-    """Yield the changes that may place the first stranded pod and its replicas, cheapest first."""
+    """Yield the changes that may place the first stranded pod and its replicas, best first."""
     snapshot, pending = (
         stuck.cluster.snapshot,
         {pod.key for pod in stuck.cluster.snapshot.pods if not pod.spec.node_name},
@@ -76,8 +77,9 @@ def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal
         if seen[kinds] < _MAX_PER_KIND and not any(earlier < kinds for earlier in seen):
             seen[kinds] += 1
             for variant in _with_requests(inputs, steps):
-                changes = on_templates(snapshot, change_set_of(snapshot, variant, "fix")).changes
-                yield Proposal(inputs.on_workloads(variant), changes)
+                edits = change_set_of(snapshot, variant, "fix")
+                changes, commands = on_templates(snapshot, edits).changes, kubectl_lines(snapshot, edits)
+                yield Proposal(inputs.on_workloads(variant), changes, kubectl=commands)
 
 
 def _menu(attempt: Attempt, inputs: StepInputs) -> Menu:

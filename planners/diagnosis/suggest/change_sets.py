@@ -29,6 +29,7 @@ def change_set_of(
     """Return the steps as a change set: patches first, then other changes such as added nodes."""
     chosen = list(steps)
     changes = tuple(step.change for step in chosen if step.change is not None)
+    changes += tuple(each for step in chosen for each in step.consequences if each not in changes)
     adds_nodes = any("addNodes" in change.document() for change in changes)
     return ChangeSet(
         name=name,

@@ -10,6 +10,7 @@ pending pod harder to place, and `may_harm_subject` says the same of the subject
 
 from __future__ import annotations
 
+from collections import defaultdict
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -20,7 +21,7 @@ from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod
 from ....models.lifecycle.budget_status import with_disruptions_allowed
 from ....models.lifecycle.daemons import belongs_to_node
-from ....models.lifecycle.node_states import NO_NETWORK_PLUGIN, faults_of, node_roles, repaired
+from ....models.lifecycle.node_states import NO_NETWORK_PLUGIN, faults_of, is_down, node_roles, repaired
 from ..edits import at, set_to
 from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
@@ -38,18 +39,22 @@ _HOST = "kubernetes.io/hostname"
 
 def cluster_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps that change nodes, other pods, claims and PodDisruptionBudgets."""
-    yield from _node_issue_steps(inputs)
-    yield from _force_delete_steps(inputs)
+    deletions = list(_force_delete_steps(inputs))
+    yield from _node_issue_steps(inputs, deletions)
+    yield from (step for _, step in deletions)
     yield from _deallocate_steps(inputs)
     yield from _budget_steps(inputs)
     yield from _add_node_steps(inputs)
 
 
-def _node_issue_steps(inputs: StepInputs) -> Iterator[Step]:
+def _node_issue_steps(inputs: StepInputs, deletions: Sequence[tuple[str, Step]]) -> Iterator[Step]:
     # A node with an issue is tainted. Without the taint, it counts in spreads that honour taints, and
     # may lower their minimum.
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
     may_harm_subject = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
+    deletions_on = defaultdict(list)
+    for host, step in deletions:
+        deletions_on[host].append(step)
     for node in inputs.snapshot.nodes:
         if node.spec.unschedulable:
             yield Step(
@@ -62,14 +67,16 @@ def _node_issue_steps(inputs: StepInputs) -> Iterator[Step]:
                 may_harm_subject=may_harm_subject,
             )
         if (faults := faults_of(node)) and all(fault.remedy for fault in faults):
+            ending = deletions_on[node.name] if is_down(node) else []  # a kubelet that is back ends them
             yield Step(
                 kind=step_costs.REPAIR,
                 object=f"Node {node.name}",
                 text=f"repair it: it is {' and '.join(fault.text for fault in faults)}",
                 series=f"{step_costs.REPAIR} {node.name}",
                 lift=at("nodes", partial(_with_repaired, node.name)),
-                may_harm=may_harm,
-                may_harm_subject=may_harm_subject,
+                consequences=tuple(step.change for step in ending if step.change),
+                may_harm=may_harm or any(step.may_harm for step in ending),
+                may_harm_subject=may_harm_subject or any(step.may_harm_subject for step in ending),
             )
 
 
@@ -77,8 +84,8 @@ def _with_repaired(name: str, nodes: tuple[Node, ...]) -> tuple[Node, ...]:
     return tuple(repaired(node) if node.name == name else node for node in nodes)
 
 
-def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
-    """Yield a step that force-deletes each terminating pod."""
+def _force_delete_steps(inputs: StepInputs) -> Iterator[tuple[str, Step]]:
+    """Yield the node of each terminating pod, and a step that force-deletes the pod."""
     cluster = inputs.subject.cluster
     # PDBs are recounted without the pod, and may then allow fewer disruptions. The pod may also be the one
     # that satisfies a pending pod's required affinity.
@@ -88,14 +95,18 @@ def _force_delete_steps(inputs: StepInputs) -> Iterator[Step]:
     for v in cluster.bound:
         info = cluster.pods[v]
         if info.terminating:
-            yield Step(
-                kind=step_costs.TERMINATING,
-                object=f"Pod {info.key}",
-                text=f"force-delete it from {cluster.node_names[info.initial_node]}: it is terminating",
-                series=f"{step_costs.TERMINATING} {info.key}",
-                change=DeletePod(f"pod/{info.key}"),
-                may_harm=may_harm,
-                may_harm_subject=may_harm_subject,
+            host = cluster.node_names[info.initial_node]
+            yield (
+                host,
+                Step(
+                    kind=step_costs.TERMINATING,
+                    object=f"Pod {info.key}",
+                    text=f"force-delete it from {host}: it is terminating",
+                    series=f"{step_costs.TERMINATING} {info.key}",
+                    change=DeletePod(f"pod/{info.key}"),
+                    may_harm=may_harm,
+                    may_harm_subject=may_harm_subject,
+                ),
             )
 
 

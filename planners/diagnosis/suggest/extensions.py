@@ -131,7 +131,7 @@ def _first_admissible_extension(
 
 
 def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tuple[Step, ...]]:
-    """Return the sets of steps that are worth a trial, cheapest first.
+    """Return the sets of steps that are worth a trial, in the order of their ranks.
 
     Steps that change only the subject's own spec are combined into small sets, which are kept if the changed
     pod fits after the best plan. Every other step is a set by itself. Steps that help only through evictions
@@ -165,7 +165,7 @@ def candidates(inputs: StepInputs, menu: Menu, before: SolvedRound) -> list[tupl
     # The steps of one series relax the same rule by different amounts, so a set needs at most one of them.
     distinct = (steps for steps in sets if len({step.series for step in steps}) == len(steps))
     fitting = _sets_that_fit(inputs, pods[0], list(islice(distinct, _MAX_SCREENED_SETS)), before)
-    return sorted([*fitting, *others], key=lambda steps: (sum(step.cost for step in steps), len(steps)))
+    return sorted([*fitting, *others], key=lambda steps: (inputs.rank(steps), len(steps)))
 
 
 def _sets_that_fit(

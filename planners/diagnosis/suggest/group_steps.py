@@ -13,6 +13,7 @@ from ....framework.rules.groups import groups
 from ....models.inputs import step_costs
 from ....models.kubernetes.kueue import KueueTopology
 from ..edits import TOPOLOGY, at, dropping, in_turn, on_group, on_pods, set_to
+from .gang_fields import size_field
 from .step import Step
 
 if TYPE_CHECKING:
@@ -48,11 +49,18 @@ def _min_count_steps(inputs: StepInputs, group: Group) -> Iterator[Step]:
         return
     # With a minCount above its members, the gang would still never start.
     highest = min(group.min_count - 1, len(group.members))
+    target, name, value = f"PodGroup {group.key}", "minCount", group.min_count
+    if any(item.key == group.key and item.spec.translated_from for item in inputs.snapshot.pod_groups):
+        if field := size_field(inputs.snapshot, group.key):
+            target, name, value = f"{field.item.kind} {field.item.key}", field.name, field.value
+        else:
+            member = inputs.subject.cluster.pods[group.members[0]].pod
+            target, name = inputs.owners.workload_name(member) or target, "a minimum gang size of"
     for level, count in enumerate(range(highest, 0, -1), start=1):
         yield Step(
             kind=step_costs.MIN_COUNT,
-            object=f"PodGroup {group.key}",
-            text=f"minCount {count} instead of {group.min_count}",
+            object=target,
+            text=f"{name} {value - group.min_count + count} instead of {value}",
             units=group.min_count - count,
             series=f"{step_costs.MIN_COUNT} {group.key}",
             level=level,

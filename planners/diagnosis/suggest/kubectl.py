@@ -17,13 +17,21 @@ from hashlib import sha256
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
-from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes, CordonNode, DeletePod, Patch
+from ....models.inputs.changes import (
+    COPY_OF_NODE_PREFIX,
+    AddNodes,
+    CordonNode,
+    DeletePod,
+    Patch,
+    ScaleWorkload,
+)
 from ....models.kubernetes.annotations import NEEDS_ADMISSION
 from ....models.kubernetes.controllers import Deployment, Job
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
-from ....models.lifecycle.node_states import faults_of
+from ....models.lifecycle.node_states import faults_of, is_down
 from ....models.lifecycle.owners import is_made_up
 from .change_sets import difference
+from .gang_fields import size_field
 from .templates import (
     CONTAINERS,
     Owner,
@@ -37,7 +45,7 @@ from .templates import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ....models.inputs.changes import Change, ChangeSet
     from ....models.kubernetes.meta import KubeObject
@@ -64,12 +72,39 @@ def kubectl_lines(snapshot: Snapshot, change_set: ChangeSet) -> tuple[str, ...]:
     lines: dict[str, None] = {}
     if sum(isinstance(change, DeletePod) and change.evict for change in change_set.changes) > 1:
         lines["# if a PDB refuses an eviction, repeat it once the earlier replacements are ready"] = None
+    patched = {change.target for change in change_set.changes if isinstance(change, Patch)}
+    revived = {node.name for node in snapshot.nodes if f"Node/{node.name}" in patched and is_down(node)}
+    ending = {
+        f"pod/{pod.key}" for pod in snapshot.pods if pod.spec.node_name in revived and pod.is_terminating
+    }
     for change in change_set.changes:
-        try:
-            lines.update(dict.fromkeys(_lines(snapshot, change)))
-        except _InvalidName as error:
-            lines[f"# no command: {_escape(str(error))} is not a valid name"] = None
+        if not (isinstance(change, DeletePod) and change.pod in ending):
+            lines.update(dict.fromkeys(_if_valid(_lines(snapshot, change))))
     return tuple(lines)
+
+
+def while_cordoned(nodes: Sequence[str], commands: Sequence[str], pod: str) -> tuple[str, ...]:
+    """Return commands around which some nodes are cordoned, until a pending pod has a node."""
+
+    def lines() -> Iterator[str]:
+        names = " ".join(map(_name, nodes))
+        yield from (f"kubectl cordon {names}", *commands)
+        yield f"kubectl wait pod {_name_arguments(f'Pod/{pod}')} --for=condition=PodScheduled --timeout=10m"
+        yield from ("# once the replacements have nodes too:", f"kubectl uncordon {names}")
+
+    return _if_valid(lines())
+
+
+def budget_deletions(keys: Iterable[str]) -> tuple[str, ...]:
+    """Return the commands that delete some PodDisruptionBudgets."""
+    return _if_valid(f"kubectl delete poddisruptionbudget {_name_arguments(f'/{key}')}" for key in keys)
+
+
+def _if_valid(lines: Iterator[str]) -> tuple[str, ...]:
+    try:
+        return tuple(lines)
+    except _InvalidName as error:
+        return (f"# no command: {_escape(str(error))} is not a valid name",)
 
 
 def _name(name: str) -> str:
@@ -96,6 +131,9 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
             plural = "" if count == 1 else "s"
             kind = "like" if source.startswith(COPY_OF_NODE_PREFIX) else "of group"
             yield f"# add {count} node{plural} {kind} {_escape(source.removeprefix(COPY_OF_NODE_PREFIX))}"
+        case ScaleWorkload(target, replicas):
+            kind = _name(target.partition("/")[0].lower())
+            yield f"kubectl scale {kind} {_name_arguments(target)} --replicas={replicas}"
         case Patch(target, merge):
             yield from _patch_lines(snapshot, target, merge)
 
@@ -124,7 +162,7 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
         for fault in faults_of(next(item for item in snapshot.nodes if item.name == key)):
             yield f"# {_name(key)} is {fault.text}: {fault.remedy}"
         yield f"kubectl describe node {_name(key)}"
-    elif kind == "PodDisruptionBudget":
+    elif kind == "PodDisruptionBudget" and "status" in merge:
         budget = next(item for item in snapshot.pod_disruption_budgets if item.key == key)
         allowed = merge["status"]["disruptionsAllowed"]
         yield from _patch(f"poddisruptionbudget {_name_arguments(target)}", budget_patch(budget, allowed))
@@ -149,12 +187,38 @@ def _group_lines(snapshot: Snapshot, kind: str, key: str, merge: Mapping[str, An
     group = next((item for item in groups if (item.kind, item.key) == (kind, key)), None)
     is_mutable = group and kind == "PodGroup" and not group.api_version.endswith("v1alpha2")
     if group and (system := group.spec.translated_from):
-        yield from _with_patch(f"# change the job behind the {system} gang {_escape(key)}, as in:", merge)
+        yield from _translated_group_lines(snapshot, group, system, merge["spec"])
     elif is_mutable and merge["spec"].keys() == {"schedulingPolicy"}:
         yield from _patch(f"podgroups.scheduling.k8s.io {_name_arguments(f'{kind}/{key}')}", merge)
     else:
         text = f"# {kind} {_escape(key)} is immutable: delete it and its pods, and create them again with:"
         yield from _with_patch(text, merge)
+
+
+def _translated_group_lines(
+    snapshot: Snapshot, group: PodGroup | CompositePodGroup, system: str, spec: Mapping[str, Any]
+) -> Iterator[str]:
+    """Change the object from which a gang was translated. It has none of the fields in the patch `spec`."""
+    start = f"# change the job behind the {system} gang {_escape(group.key)}"
+    if count := spec.get("schedulingPolicy", {}).get("gang", {}).get("minCount"):
+        if field := size_field(snapshot, group.key):
+            item, old = field.item, group.spec.to_manifest()["schedulingPolicy"]["gang"]["minCount"]
+            if parent := item.metadata.controller:
+                yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages this object"
+            kind = _name(f"{item.kind.lower()}s.{item.api_version.partition('/')[0]}")
+            patch = {"spec": {field.name: field.value - old + count}}
+            yield from _patch(f"{kind} {_name(item.name)} -n {_name(item.namespace)}", patch)
+        else:
+            yield f"{start}, so that it can start with {count} of its pods"
+    if constraints := spec.get("schedulingConstraints"):
+        keys = [
+            _escape(each["key"])
+            for each in constraints.get("topology") or ()
+            if each.get("mode") != "Preferred"
+        ]
+        yield f"{start}, so that it requires {'one ' + ' and '.join(keys) if keys else 'no topology'}"
+    if "priority" in spec:
+        yield f"{start}, so that it has priority {spec['priority']}"
 
 
 def _patch(target: str, patch: Any, patch_type: str = "merge") -> list[str]:

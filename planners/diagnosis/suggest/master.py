@@ -69,6 +69,10 @@ class MasterProblem:
         """Rule out the sets that have none of these steps."""
         self._model.add_bool_or([self._selected[step] for step in steps])
 
+    def forbid(self, steps: Collection[Step]) -> None:
+        """Rule out the sets that have all these steps."""
+        self._model.add_bool_or([self._selected[step].negated() for step in steps])
+
     def rule_out(self, levels: Counter[str], fixed_series: Collection[str]) -> None:
         """Rule out the sets that exceed a failed trial's `levels` in no series.
 

@@ -1,11 +1,12 @@
 """The entry point of `suggest`: find the cheapest change that would place a pod or pod group.
 
-The method has four stages (docs/suggest.md):
+The method has five stages (docs/suggest.md):
 
 1. Solve the unchanged round. A change may not harm the pods that its best plan places or keeps running.
 2. Build the menu of steps for the pod or group.
 3. Find a blocking core, as `explain --why` does. Every set of steps that helps must affect it.
 4. Search for the cheapest sets of steps after which a best plan places the pod or group.
+5. Try each set with kube-scheduler's algorithm, and rank them (`models.fix_ranking`).
 
 The pod or group is the *subject*, and a *step* is one elementary change with a cost. A *trial* tests one set
 of steps. Only one of several equivalent unscheduled pods is examined.
@@ -13,9 +14,8 @@ of steps. Only one of several equivalent unscheduled pods is examined.
 
 from __future__ import annotations
 
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
@@ -27,8 +27,8 @@ from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
 from ....models.progress import ignore_progress
 from ....models.results.suggest import SuggestDocument, Suggestion, Suggestions
-from ....solver.api import solve_round
-from ....solver.deadline import NEVER, Deadline, OutOfTime, monotonic
+from ....solver.api import solve_greedy_round, solve_round
+from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.plans.document import limits_of
 from ....solver.timetable import at_least_quick
 from ...assumptions import of_suggestions, template_conditions
@@ -43,6 +43,7 @@ from ..why.subjects import cause_of, find_subject, group_subject, pod_subject
 from .blocking import core_of, steps_affecting
 from .change_sets import changed_fields
 from .cluster_steps import cluster_steps
+from .confirmation import Confirmation, Tried
 from .extensions import IncrementalTrials, candidates
 from .fewest_moves import FewestMoves
 from .group_steps import group_steps, priority_steps
@@ -51,15 +52,15 @@ from .move_steps import move_steps
 from .pod_steps import pod_steps
 from .quota_steps import quota_steps
 from .requests import request_steps
-from .rollout_trial import rolling_owners, try_suggestion
 from .search import StepSetSearch, SuggestResults
-from .step import Menu, Step, StepInputs
+from .step import Menu, Step, StepInputs, levels_of
 from .trial import TrialRunner
 from .workload_steps import resume_steps, rollout_steps
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
+    from ....models.fix_ranking import Rank
     from ....models.progress import ProgressListener
     from ....models.results.suggest import SuggestAnswer
     from ....models.snapshot import Snapshot
@@ -121,12 +122,18 @@ def suggest(
     before = solve_round(snapshot, first_options, progress, watch=watch)
     note_unchecked(before.plan)
     placed = before.plan.placed()
-    questions = [
-        SuggestQuestion(
-            snapshot, before, subject, equivalent_pods, options, solve_options, apply_changes, cutoff
+    end = at_least_quick(cutoff) if before.cluster.n_nodes <= SMALL_NODES else cutoff
+    greedy = cache(partial(solve_greedy_round, snapshot, watch=end.enforcing(), like=before.cluster))
+    questions = []
+    for subject, alike in subjects_of(before, names):
+        cause = None if cutoff.expired else cause_of(subject)
+        wanted = options.for_cause(cause.kind) if cause else options
+        confirmation = Confirmation(greedy, subject.keys.union(alike), end, options.others_may_wait)
+        questions.append(
+            SuggestQuestion(
+                snapshot, before, subject, alike, wanted, solve_options, apply_changes, cutoff, confirmation
+            )
         )
-        for subject, equivalent_pods in subjects_of(before, names)
-    ]
     answers = {question: question.answer(placed) for question in questions}
     largest_first = sorted(
         (each for each in questions if not answers[each].complete),
@@ -149,17 +156,13 @@ def suggest(
             break
         interrupted = question.run(cutoff.remaining / (len(undecided) - examined), watch)
         answers[question] = question.answer()
-    with Interruption() as interruption, suppress(OutOfTime), at_least_quick(cutoff).enforced():
-        for question in () if interrupted else questions:
-            answers[question] = _with_stalls(question, answers[question])
-    interrupted |= interruption.occurred
     asked_pods = {key for answer in answers.values() for key in answer.pods}
     victims = {key for item in before.plan.nominations if item.pod in asked_pods for key in item.victims}
     notes = list(harm_notes(before, deadline=cutoff))
     for question in questions:
         for k, suggestion in enumerate(answers[question].suggestions):
             if suggestion.evicted:  # only its further victims, but all count against a Job's retries
-                trial = question.results.helpful_trials[k]
+                trial = question.ranked()[k]
                 source = f"suggestion {k + 1} for {question.subject.name}"
                 preemptions = Preemptions(source, snapshot, trial.placed, trial.evicted, index=before.cluster)
                 notes += victim_notes(preemptions, cutoff)
@@ -181,21 +184,9 @@ def suggest(
     )
 
 
-def _with_stalls(question: SuggestQuestion, answer: Suggestions) -> Suggestions:
-    """Play the rollouts that follow each suggestion, as time allows."""
-    pods, suggestions = (info.pod for info in question.subject.infos), list(answer.suggestions)
-    workloads = rolling_owners(question.inputs.owners, pods) if suggestions else []
-    for k, trial in enumerate(question.results.helpful_trials if workloads else ()):
-        if question.cutoff.expired and question.before.cluster.n_nodes > SMALL_NODES:
-            break
-        if rollouts := try_suggestion(question.snapshot, trial.changes, workloads):
-            suggestions[k] = suggestions[k].model_copy(update={"stalls": rollouts.stalls})
-    return answer.model_copy(update={"suggestions": tuple(suggestions)})
-
-
 def _moved_pods(questions: Iterable[SuggestQuestion]) -> Iterator[tuple[str, str]]:
     """Yield the running pods that a suggestion moves, each with its new node."""
-    for trial in (trial for question in questions for trial in question.results.helpful_trials):
+    for trial in (trial for question in questions for trial in question.ranked()):
         moved = (step.moved_pod for step in trial.steps)
         yield from ((key, trial.placed[key]) for key in moved if key in trial.placed)
 
@@ -258,6 +249,8 @@ class SuggestQuestion:
         Keys of the other pending pods of the same class.
     cutoff : Deadline
         The end of the whole command. A question may overrun its own seconds, but solves no round after this.
+    confirmation : Confirmation or None
+        Tries each helpful set of steps; `tried` has the outcomes.
     """
 
     snapshot: Snapshot
@@ -268,6 +261,8 @@ class SuggestQuestion:
     solve_options: SolveOptions
     apply_changes: ApplyChanges
     cutoff: Deadline = NEVER
+    confirmation: Confirmation | None = None
+    tried: dict[StepTrial, Tried] = field(default_factory=dict)
     menu: Menu | None = None
     n_rounds: int = 0
     results: SuggestResults = field(default_factory=SuggestResults)
@@ -303,6 +298,7 @@ class SuggestQuestion:
         """Find a core, and then sets of steps that help: by quick trials if wanted, else by full ones."""
         inputs, menu, results, seed = trials.inputs, trials.menu, self.results, self.solve_options.seed
         report = partial(watch, f"trying changes for {self.subject.name}: sets of steps")
+        stalls = partial(self._stalls, trials)
         core_options = options_for_step(self.solve_options, trials.deadline, _CORE_SHARE)
         results.core = core_of(self.subject, core_options, self.cutoff, counting_only=quickly)
         needed = steps_affecting(results.core, menu.steps)  # a set needs one of these; None if any will do
@@ -310,23 +306,55 @@ class SuggestQuestion:
             sets = candidates(inputs, menu, self.before)
             useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
             quick_trials = IncrementalTrials(trials, self.before, self.subject.keys)
-            StepSetSearch(inputs, menu, quick_trials, seed, results, report).run_among(
+            StepSetSearch(inputs, menu, quick_trials, seed, results, report, stalls).run_among(
                 useful, self.options.alternatives
             )
         if not results.helpful_trials:
             moves = FewestMoves(trials, self.before.plan, self.solve_options, results.core)
-            StepSetSearch(inputs, menu, trials, seed, results, report).run(self.options.alternatives, moves)
+            StepSetSearch(inputs, menu, trials, seed, results, report, stalls).run(
+                self.options.alternatives, moves
+            )
+
+    def _stalls(self, runner: TrialRunner, trial: StepTrial) -> bool:
+        """Confirm a helpful trial, and return whether a rollout stalls after it."""
+        if self.confirmation and (tried := self.confirmation.of(trial, runner)):
+            self.tried[trial] = tried
+            return bool(tried.fix.stalls)
+        return False
+
+    def ranked(self) -> list[StepTrial]:
+        """Return the best helpful trials in order, without those that an earlier one makes needless."""
+        if not self.results.helpful_trials:
+            return []
+        inputs, commands, ranks = self.inputs, {}, dict["StepTrial", "Rank"]()
+        for trial in self.results.helpful_trials:
+            tried = self.tried.get(trial)
+            commands[trial] = set(tried.fix.kubectl) if tried else set()
+            steps = tried.fix.steps if tried else trial.steps
+            ranks[trial] = inputs.rank(steps, falls_short=not (tried and tried.is_confirmed))
+
+        def is_needless(trial: StepTrial, better: StepTrial) -> bool:
+            has_same_series = levels_of(trial.steps).keys() == levels_of(better.steps).keys()
+            # Commands, unlike steps, show that a patch also resumes a rollout or changes its strategy.
+            includes = set() < commands[better] <= commands[trial]
+            return includes or (ranks[trial].falls_short and has_same_series)
+
+        best: list[StepTrial] = []
+        for trial in sorted(ranks, key=lambda trial: (ranks[trial], len(commands[trial]))):
+            if not any(is_needless(trial, better) for better in best):
+                best.append(trial)
+        return best[: self.options.alternatives]
 
     def answer(self, placed: Container[str] = ()) -> Suggestions:
         """Return the results so far, given the pods that are placed without any change."""
         is_placed = any(key in placed for key in self.subject.keys)
         needs_no_change = is_placed or any(not trial.steps for trial in self.results.helpful_trials)
-        pairs = zip(self.results.helpful_trials, self.results.is_proven_cheapest, strict=True)
-        suggestions = tuple(
-            self.suggestion(*pair, f"suggestion-{k}")
-            for k, pair in enumerate(pairs, 1)
-            if not needs_no_change
-        )
+        unlisted = dict(zip(self.results.helpful_trials, self.results.is_proven_cheapest, strict=True))
+        suggestions: tuple[Suggestion, ...] = ()
+        for k, trial in enumerate(() if needs_no_change else self.ranked(), 1):
+            is_cheapest = unlisted.pop(trial) and all(trial.cost <= other.cost for other in unlisted)
+            suggestions += (self.suggestion(trial, is_cheapest, f"suggestion-{k}"),)
+        is_cut = bool(unlisted) and len(suggestions) == self.options.alternatives
         answer: SuggestAnswer = "nothing" if self.results.complete else "open"
         if suggestions:
             answer = "suggestions"
@@ -343,7 +371,7 @@ class SuggestQuestion:
             pods=tuple(info.key for info in self.subject.infos),
             alike=self.equivalent_pods,
             answer=answer,
-            complete=needs_no_change or self.results.complete,
+            complete=needs_no_change or (self.results.complete and not is_cut),
             suggestions=suggestions,
             blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
             fact=cause.fact if cause else None,
@@ -356,6 +384,7 @@ class SuggestQuestion:
         """Convert a successful trial into a suggestion of the answer."""
         changes = replace(trial.changes, name=name, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
+        fix = self.tried[trial].fix if trial in self.tried else None
         return Suggestion(
             cost=trial.cost,
             cheapest=cheapest,
@@ -366,7 +395,9 @@ class SuggestQuestion:
             left_out=tuple(sorted(self.before.plan.placed().keys() - placed.keys())),
             evicted=tuple(sorted(evicted - {item.pod for item in self.before.plan.evictions})),
             changes=changes.document(),
-            kubectl=kubectl_lines(self.snapshot, changes),
+            kubectl=fix.kubectl if fix else kubectl_lines(self.snapshot, changes),
+            stalls=fix.stalls if fix else (),
+            fix=fix,
         )
 
 

@@ -18,8 +18,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from functools import partial
 from math import inf
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
+from ....models.fix_ranking import Concession
+from ....models.inputs.step_costs import DEFAULT_COSTS, MOVE
 from .blocking import steps_affecting
 from .master import MasterProblem
 from .quota_steps import charge_unit, with_quota_increases
@@ -36,6 +38,12 @@ if TYPE_CHECKING:
     from .fewest_moves import FewestMoves
     from .step import Menu, Step, StepInputs
     from .trial import StepTrial, TrialRunner
+
+# The limits of the search for a set that gives up less than the cheapest ones.
+_MAX_FURTHER_TRIALS: Final = 8
+_MAX_FURTHER_MOVES: Final = 3
+_MAX_STALLING: Final = 3
+"""So many sets whose rollouts stall do not count as alternatives."""
 
 
 @dataclass
@@ -78,6 +86,8 @@ class StepSetSearch:
         proposed.
     on_progress : function
         Called with the number of sets tried.
+    stalls : function
+        Called once with each helpful trial; returns whether a rollout stalls after it.
     """
 
     def __init__(
@@ -88,7 +98,10 @@ class StepSetSearch:
         seed: int,
         results: SuggestResults,
         on_progress: Callable[[int], None],
+        stalls: Callable[[StepTrial], bool],
     ) -> None:
+        self._stalls = stalls
+        self._stalling: list[StepTrial] = []
         self._results = results
         self._inputs = inputs
         self._menu = menu
@@ -100,12 +113,34 @@ class StepSetSearch:
             self._master.require_one(needed)
 
     def run(self, alternatives: int, moves: FewestMoves) -> None:
-        """Find up to `alternatives` sets that help.
+        """Find the cheapest `alternatives` sets that help, and then any that give up less than all of them.
 
         Compared with each earlier one, a new set must spend less on some kind of step.
         """
         results = self._results
-        while len(results.helpful_trials) < alternatives:
+        if not self._find(alternatives, moves):
+            return
+        self._all_cuts_proven = False  # the further sets are not the cheapest of their kind
+        max_tried = results.n_tried + _MAX_FURTHER_TRIALS
+        while (
+            least := min(self._inputs.rank(t.steps).concession for t in self._counted())
+        ) > Concession.NONE:
+            if moving := moves.cheaper_than(_MAX_FURTHER_MOVES * DEFAULT_COSTS[MOVE] + 1):
+                self._record(moving, moves)
+                continue
+            for step in self._menu.steps:
+                if self._inputs.rank([step]).concession >= least:
+                    self._master.forbid([step])
+            if self._master.cheapest() is None or not self._find(len(self._counted()) + 1, moves, max_tried):
+                return
+
+    def _counted(self) -> list[StepTrial]:
+        return [trial for trial in self._results.helpful_trials if trial not in self._stalling]
+
+    def _find(self, number: int, moves: FewestMoves, max_tried: float = inf) -> bool:
+        """Try the cheapest remaining sets until so many help; return whether the search can go on."""
+        results = self._results
+        while len(self._counted()) < number:
             steps = self._master.cheapest()
             if steps is None:
                 if moving := moves.cheaper_than(inf):
@@ -113,9 +148,9 @@ class StepSetSearch:
                 # Without a suggestion, the answer is only about the menu.
                 may_lack_moves = bool(results.helpful_trials) and moves.min_cost < inf
                 results.complete = self._all_cuts_proven and not may_lack_moves
-                break
-            if self._runner.seconds_left() <= 0:
-                break
+                return False
+            if self._runner.seconds_left() <= 0 or results.n_tried >= max_tried:
+                return False
             results.n_tried += 1
             self._on_progress(results.n_tried)
             trial = self._runner.run(steps)
@@ -124,18 +159,30 @@ class StepSetSearch:
                 self._record(moves.cheaper_than(trial.cost) or trial, moves)
                 if not steps:  # no change is needed, and nothing is cheaper
                     results.complete = True
-                    break
+                    return False
             else:
                 if trial.outcome is TrialOutcome.OPEN:  # undecided, but excluded so that the search goes on
                     self._all_cuts_proven = False
                 self._master.rule_out(levels_of(self._strengthen_cut(trial)), trial.fixed_series)
+        return True
 
     def _record(self, trial: StepTrial, moves: FewestMoves) -> None:
         """Add a helpful trial to the results, and rule out the sets that are no alternative to it."""
         self._all_cuts_proven &= trial.cost <= moves.min_cost
-        self._results.helpful_trials.append(self._with_minimal_amounts(trial))
+        self._results.helpful_trials.append(minimal := self._with_minimal_amounts(trial))
         self._results.is_proven_cheapest.append(self._all_cuts_proven)
-        self._master.require_cheaper_than(trial.steps)
+        is_uncounted = self._stalls(minimal) and len(self._stalling) < _MAX_STALLING
+        if is_uncounted:
+            self._stalling.append(minimal)
+        highest = self._menu.series
+        if (
+            is_uncounted
+            and not any(step.moved_pod for step in trial.steps)
+            and any(step is not highest[step.series] for step in trial.steps)
+        ):
+            self._master.forbid(trial.steps)  # a higher level may let the rollout complete
+        else:
+            self._master.require_cheaper_than(trial.steps)
         moves.record(trial)
 
     def run_among(self, sets: Iterable[tuple[Step, ...]], alternatives: int) -> None:
@@ -157,6 +204,7 @@ class StepSetSearch:
             if (trial := self._runner.run(steps)).outcome is TrialOutcome.HELPS:
                 results.helpful_trials.append(self._with_minimal_amounts(trial))
                 results.is_proven_cheapest.append(False)
+                self._stalls(results.helpful_trials[-1])
 
     # -- strengthening cuts --
 

@@ -10,16 +10,18 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING
 
+from ....models.fix_ranking import LOSSES, Concession, Rank, rank_of
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.pending import SuggestedStep
 from ..why.reasons.base import listed
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Collection, Iterable
     from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
     from ....instances.gangs.quota_edits import Increase
+    from ....models.fix_ranking import RankedStep
     from ....models.inputs.changes import Change
     from ....models.inputs.step_costs import StepCosts
     from ....models.snapshot import Snapshot
@@ -52,6 +54,8 @@ class Step:
         Applies the step to a snapshot, if it changes fields of objects.
     change : Change or None
         The change itself, if it is not a change of fields.
+    consequences : tuple of Change
+        The changes that follow without a command.
     may_harm : bool
         Whether the step may also make a pod harder to place, by changing the pods that a spread constraint,
         an affinity term or a PodDisruptionBudget counts.
@@ -79,6 +83,7 @@ class Step:
     subject_only: bool = False
     lift: Lift | None = None
     change: Change | None = None
+    consequences: tuple[Change, ...] = ()
     may_harm: bool = False
     may_harm_subject: bool = False
     request: RequestRange | None = None
@@ -86,9 +91,16 @@ class Step:
     via_controller: bool = False
     moved_pod: str = ""
 
+    @property
+    def loss(self) -> str | None:
+        """The consequence of the rule that it drops, if any."""
+        return LOSSES.get(self.kind)
+
     def document(self) -> SuggestedStep:
         """Return it as part of an answer."""
-        return SuggestedStep(kind=self.kind, object=self.object, text=self.text, cost=self.cost)
+        return SuggestedStep(
+            kind=self.kind, object=self.object, text=self.text, cost=self.cost, loss=self.loss
+        )
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)
@@ -157,6 +169,11 @@ class StepInputs:
     def owners(self) -> Owners:
         """The workloads of the snapshot's pods."""
         return Owners(self.snapshot)
+
+    def rank(self, steps: Collection[RankedStep], *, falls_short: bool = False) -> Rank:
+        """Return the rank of some steps. A user's own costs replace the default view of what is given up."""
+        rank = rank_of(steps, falls_short=falls_short)
+        return rank._replace(concession=Concession.NONE, n_losses=0) if self.costs.has_own_prices else rank
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

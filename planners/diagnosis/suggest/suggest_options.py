@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field, replace
+from fractions import Fraction
+from typing import TYPE_CHECKING, Final
 
 from ....models.inputs.step_costs import StepCosts
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from typing import Any
+
+# No new node helps a pod that is too large or tied to its node, so its request may fall further than usual.
+_SMALLEST_REQUEST: Final = {"size": Fraction(1, 10_000), "pinned": Fraction(1, 10)}
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -31,3 +35,9 @@ class SuggestOptions:
     others_may_wait: bool = False
     costs: StepCosts = field(default_factory=StepCosts)
     node_groups: tuple[Mapping[str, Any], ...] = ()
+
+    def for_cause(self, kind: str) -> SuggestOptions:
+        """Return the options for a kind of root cause. Costs and limits that the user gave stay."""
+        if kind not in _SMALLEST_REQUEST or self.costs != StepCosts():
+            return self
+        return replace(self, costs=StepCosts(request=_SMALLEST_REQUEST[kind]))

@@ -207,7 +207,7 @@ class TrialRunner:
             return played
         # A step either edits fields of objects, or is a `change` such as adding a node or deleting a pod.
         changed = changed_fields(self._snapshot, steps)
-        change_steps = [step for step in steps if step.change is not None]
+        change_steps = [step for step in steps if step.change is not None or step.consequences]
         if change_steps:
             changes = change_set_of(changed, change_steps, "trial", self._node_groups)
             changed, _ = with_daemons_and_budgets(changed, self._apply_changes(changed, changes))

@@ -268,11 +268,11 @@ def test_planners_state_facts_and_results_have_their_words():
         )
 
 
-def test_fix_covers_equal_bare_pods_and_omits_the_commands_that_recreate_them():
+def test_fix_covers_equal_bare_pods_and_has_the_commands_that_recreate_them():
     running = [pod(f"on-{host}").req(cpu="100m").on(host) for host in "ab"]
     summary, text = explained(node("a"), node("b"), *running, pod("p").req(cpu="4"), pod("q").req(cpu="4"))
     assert summary.causes[0].fixes[0].places == 2
-    assert "kubectl" not in explained(node("a"), running[0], pod("p").req(cpu="4"))[1] + text
+    assert text.count("kubectl replace") == 2
 
 
 def test_fix_of_a_workload_comes_with_its_command(tmp_path):

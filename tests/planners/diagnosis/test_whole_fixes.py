@@ -6,7 +6,7 @@ from support.builders.dumps import node, pod, pod_spec, raw, workload
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.planners.diagnosis.drain_fixes.attempt import Attempt
-from kubestow.planners.diagnosis.suggest import fixes as fixes_module
+from kubestow.planners.diagnosis.suggest import confirmation
 from kubestow.solver.deadline import OutOfTime
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
@@ -71,7 +71,7 @@ PINNED = deployment("aa", nodeSelector={ZONE: "east"})
 @pytest.mark.parametrize("allowed, rolling", [(1, ["option", "budget"]), (2, ["option"])])
 def test_rolling_drain_is_advised_alone_only_if_the_pdb_lets_all_pods_wait(allowed, rolling):
     fixes = drain(*PINNED, budget(maxUnavailable=allowed)).answer.fixes
-    assert kinds(fixes) == [["nodeSelector"], ["addNode"], rolling]
+    assert kinds(fixes) == [["addNode"], ["nodeSelector"], rolling]
     assert fixes[-1].waits == 2
 
 
@@ -94,7 +94,7 @@ def test_spread_that_counts_the_cordoned_node_needs_its_policy_or_two_nodes():
 @pytest.mark.slow
 def test_fix_lifts_every_obstacle():
     fixes = drain(*PINNED, budget(minAvailable=2)).answer.fixes
-    assert kinds(fixes)[:2] == [["budget", "nodeSelector"], ["budget", "addNode"]]
+    assert kinds(fixes) == [["budget", "addNode"], ["replicas", "addNode"], ["budget", "nodeSelector"]]
 
 
 @pytest.mark.parametrize("cpu, is_fix", [("1", True), ("3", False)])
@@ -111,7 +111,7 @@ def test_only_a_node_that_is_not_drained_is_uncordoned():
 
 def test_pods_without_their_workload_in_the_input_get_fixes():
     fixes = drain(pod("shop/web-0", "a", nodeSelector={ZONE: "east"})).answer.fixes
-    assert kinds(fixes) == [["nodeSelector"], ["addNode"], ["option"]]
+    assert kinds(fixes) == [["addNode"], ["nodeSelector"], ["option"]]
 
 
 def test_new_node_resembles_that_of_the_stranded_pod():
@@ -120,10 +120,11 @@ def test_new_node_resembles_that_of_the_stranded_pod():
     assert "add a node like n4" in str(ks.drain(snapshot, [f"n{k}" for k in range(5)], **SEARCH))
 
 
-def test_fix_omits_an_option_that_frees_no_pod():
+def test_leaving_a_pod_on_the_node_is_no_fix():
     bare = pod("shop/web-0", "a", volumes=[{"name": "cache", "emptyDir": {}}], schedulerName="other")
-    [fix] = drain(bare).answer.fixes
-    assert ([step.text for step in fix.steps], fix.staying) == (["add --leave-unmovable"], ("shop/web-0",))
+    result = drain(bare)
+    assert result.answer.fixes == ()
+    assert "check (unconfirmed): --leave-unmovable" in str(result)
 
 
 def test_drain_without_time_has_only_something_to_check():
@@ -149,8 +150,8 @@ def test_change_that_stalls_the_rollout_in_some_order_is_no_fix(old):
     web = deployment(old, [None], affinity={"podAntiAffinity": apart}, **spread(ZONE))
     snapshot = snapshot_of([*(node(name, zone=name[0]) for name in (*old, "a3")), *web])
     [cause] = ks.pending(snapshot, **SEARCH).summary.causes
-    assert sorted(kinds(cause.fixes)) == [["maxSkew"], ["rollout"]]
-    [answer] = ks.suggest(snapshot, "web-r1-0", **SEARCH).answer.answers
+    assert sorted(kinds(cause.fixes)) == [["maxSkew"], ["rollout"], ["scheduleAnyway"]]
+    [answer] = ks.suggest(snapshot, "web-r1-0", alternatives=9, **SEARCH).answer.answers
     assert kinds(each for each in answer.suggestions if each.stalls) == [["matchLabelKeys"]]
 
 
@@ -161,15 +162,15 @@ def test_fix_includes_the_strategy_that_its_rollout_needs():
     [cause] = ks.pending(
         snapshot_of([node("a", zone="east"), node("b", zone="west"), *web]), **SEARCH
     ).summary.causes
-    assert kinds(cause.fixes)[0] == ["nodeSelector", "rollout"]
-    assert any("maxUnavailable" in line for line in cause.fixes[0].kubectl if line.startswith("kubectl"))
+    assert kinds(cause.fixes)[:2] == [["addNode"], ["nodeSelector", "rollout"]]
+    assert any("maxUnavailable" in line for line in cause.fixes[1].kubectl if line.startswith("kubectl"))
 
 
 @pytest.mark.slow
 def test_change_whose_rollout_lacks_the_time_is_something_to_check(monkeypatch):
     snapshot = snapshot_of([node("a"), *deployment([None], cpu="5")])
     assert "fix: request 4 cpu" in str(ks.pending(snapshot, **SEARCH))
-    monkeypatch.setattr(fixes_module, "try_suggestion", raising(OutOfTime))
+    monkeypatch.setattr(confirmation, "try_suggestion", raising(OutOfTime))
     text = str(ks.pending(snapshot, **SEARCH))
     assert "check (unconfirmed): request 4 cpu" in text
     assert "fix:" not in text

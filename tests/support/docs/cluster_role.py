@@ -7,7 +7,7 @@ To update them:
 
 import re
 from collections import defaultdict
-from textwrap import fill
+from textwrap import fill, indent
 
 from kubestow.instances.dump import DUMP_TO_FILE, REQUESTED_KINDS
 from support.paths import ROOT
@@ -34,6 +34,8 @@ def updated_page(page):
 if __name__ == "__main__":
     for path in PAGES:
         path.write_text(updated_page(path.read_text(encoding="utf-8")), encoding="utf-8")
-    path, commands = ROOT / "docs/input.md", "".join(f"    {line}\n" for line in DUMP_TO_FILE)
-    page = re.sub(r"(?m)(?:^    .*kubectl get.*\n)+", lambda _: commands, path.read_text(encoding="utf-8"))
+    path, commands = ROOT / "docs/input.md", "".join(indent(f"{line}\n", "    ") for line in DUMP_TO_FILE)
+    page = re.sub(
+        r"(?m)^    kubectl get.*\n(?:^    .*\n)*", lambda _: commands, path.read_text(encoding="utf-8")
+    )
     path.write_text(page, encoding="utf-8")

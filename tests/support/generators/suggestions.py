@@ -108,9 +108,12 @@ def answer_errors(question):
     cheapest = _lowest_helpful_cost(question)
     suggested_cost = 0 if answer.answer == "placed" else None
     if answer.suggestions:
-        suggested_cost = answer.suggestions[0].cost
-        if not (answer.suggestions[0].cheapest and answer.suggestions[0].proven):
-            errors.append("the first suggestion is not proven")
+        results = question.results
+        suggested_cost = results.helpful_trials[0].cost
+        if not (results.is_proven_cheapest[0] and answer.suggestions[0].proven):
+            errors.append("the cheapest set is not proven")
+        if answer.suggestions[0].cheapest and answer.suggestions[0].cost != cheapest:
+            errors.append("the first suggestion is wrongly called the cheapest")
     elif answer.answer == "open":
         errors.append("the answer is open")
     if suggested_cost != cheapest:

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from support.builders.core import cluster
 from support.control_plane.objects import bare_pod, node, workload
 
 import kubestow as ks
@@ -17,7 +18,7 @@ def test_an_invalid_name_appears_only_in_comments(name):
         DeletePod(f"pod/shop/{name}"),
         AddNodes(COPY_OF_NODE_PREFIX + name),
     )
-    lines = "\n".join(kubectl_lines(None, ChangeSet(name="test", changes=changes))).splitlines()
+    lines = "\n".join(kubectl_lines(cluster(), ChangeSet(name="test", changes=changes))).splitlines()
     assert [line[0] for line in lines] == ["#", "#"]
 
 

@@ -83,7 +83,7 @@ def step_kinds(answer):
 )
 def test_cheapest_step_removes_obstacle(objects, kind, cost):
     name = "g" if kind == "minCount" else "p"
-    menu = ("addNode",) if kind == "addNode" else tuple(k for k in DEFAULT_COSTS if k != "addNode")
+    menu = (kind,) if kind in ("addNode", "minCount") else tuple(k for k in DEFAULT_COSTS if k != "addNode")
     [answer] = run_suggest(objects, name, costs=costs_for(*menu), alternatives=1).answers
     assert (answer.answer, step_kinds(answer)) == ("suggestions", [[kind]])
     [suggestion] = answer.suggestions

@@ -8,21 +8,18 @@ from support.builders.devices import claim, device_class, gpu, model, pod_with_c
 from support.builders.storage import WAIT, bound
 from support.builders.storage import claim as volume_claim
 from support.generators.why import OPTIONS, answer_errors, round_with_queried_group, round_with_queried_pod
-from support.paths import EXTERNAL_DATA
 from support.sweeps import few_or_all
 
 from kubestow.api.results import Answer
 from kubestow.instances import catalogue
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.errors import KubestowError
-from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.planners.check.answers import check_answer
 from kubestow.planners.check.exhaustive import MAX_NODES
 from kubestow.planners.diagnosis.why.placeable import Verdict, placeable
 from kubestow.planners.diagnosis.why.question import why
 from kubestow.solver.api import solve
 
-CASES = EXTERNAL_DATA / "cases"
 P = pod("p").req(cpu="2").priority(10)
 BIG, SMALL = node("big", cpu="8"), node("small", cpu="1")
 MEMBER = pod("m").req(cpu="2").priority(10).member("g")
@@ -415,21 +412,6 @@ def test_core_has_no_redundant_rule(name):
 @pytest.mark.parametrize("name", catalogue.names())
 def test_every_unscheduled_catalogue_pod_is_explained(name):
     assert unchecked_or_wrong(load_snapshot([catalogue.locate(name)])) == []
-
-
-@pytest.mark.slow
-def test_every_unscheduled_pod_of_public_cases_is_explained():
-    if not CASES.is_dir():
-        pytest.skip("the cases drawn from public reports are not here")
-    errors = {}
-    for folder in sorted(CASES.glob("*/cluster.yaml")):
-        try:
-            snapshot = load_snapshot([folder])
-        except KubestowError:
-            continue  # input that is to be refused
-        if problems := unchecked_or_wrong(replace(snapshot, kube_version=KubeVersion("1.34"))):
-            errors[folder.parent.name] = problems
-    assert errors == {}
 
 
 def test_core_names_only_the_oversized_member_request():

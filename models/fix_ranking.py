@@ -1,0 +1,95 @@
+"""The order of the fixes of `explain`, `suggest` and `drain`, and what each kind of step gives up.
+
+Any pod runs once its rules are gone, so a successful trial does not make a change a good fix.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
+
+from .inputs import step_costs
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable
+
+# The kinds of steps that only a drain has.
+OPTION: Final = "option"
+REPLICAS: Final = "replicas"
+DUPLICATE_BUDGET: Final = "duplicateBudget"
+BUDGET_DROPPED: Final = "budgetDropped"
+
+
+class Concession(IntEnum):
+    """How far a change departs from the user's intent: not at all, by a limit or purchase, or by a rule."""
+
+    NONE = 0
+    ADJUSTS = 1
+    DROPS = 2
+
+
+_KEEPING: Final = frozenset(
+    {
+        step_costs.UNCORDON,
+        step_costs.REPAIR,
+        step_costs.TERMINATING,
+        step_costs.DEALLOCATE,
+        step_costs.MOVE,
+        step_costs.MATCH_LABEL_KEYS,
+        step_costs.NODE_TAINTS_POLICY,
+        REPLICAS,
+        DUPLICATE_BUDGET,
+    }
+)
+LOSSES: Final = {
+    step_costs.NODE_SELECTOR: "the pods may run on nodes that they were not meant for",
+    step_costs.NODE_AFFINITY: "the pods may run on nodes that they were not meant for",
+    step_costs.POD_AFFINITY: "the pods may run apart from those that they need nearby",
+    step_costs.POD_ANTI_AFFINITY: "pods that were kept apart may run, and fail, together",
+    step_costs.SCHEDULE_ANYWAY: "all replicas may end up in one domain",
+    step_costs.TOPOLOGY_DROPPED: "the members may run far apart",
+    step_costs.MIN_COUNT: "the gang may start without members that it needs",
+}
+"""The consequence of each of `suggest`'s steps that drops a rule."""
+
+
+class RankedStep(Protocol):
+    """A step of a search or of an answer."""
+
+    @property
+    def kind(self) -> str:
+        """Its kind."""
+
+    @property
+    def cost(self) -> int:
+        """Its cost."""
+
+    @property
+    def loss(self) -> str | None:
+        """The consequence of the rule that it drops, if any."""
+
+
+class Rank(NamedTuple):
+    """The sort key of a fix, lowest first.
+
+    A fix `falls_short` if its rollout stalls, kube-scheduler does not follow it, or pods stop meanwhile.
+    """
+
+    falls_short: bool
+    concession: Concession
+    n_losses: int
+    cost: int
+
+
+def concession_of(steps: Iterable[RankedStep]) -> Concession:
+    """Return the largest concession of some steps."""
+    others = (step for step in steps if step.loss or step.kind not in _KEEPING)
+    return max(
+        (Concession.DROPS if step.loss else Concession.ADJUSTS for step in others), default=Concession.NONE
+    )
+
+
+def rank_of(steps: Collection[RankedStep], *, falls_short: bool = False) -> Rank:
+    """Return the rank of a fix."""
+    n_losses = sum(bool(step.loss) for step in steps)
+    return Rank(falls_short, concession_of(steps), n_losses, sum(step.cost for step in steps))

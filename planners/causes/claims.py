@@ -1,0 +1,124 @@
+"""Follow a pod's ResourceClaims to the objects that decide: a node, a device, a pool or another claim."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from itertools import islice
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from ...framework.dra.index import device_index
+from ...framework.dra.taints import tolerated
+from ...models.pending import MAX_NAMES, first_names
+from .facts import fact
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from ...framework.definitions.arrays import Bools
+    from ...framework.dra.claims import Alternative
+    from ...framework.dra.devices import Device
+    from ...framework.dra.index import DeviceIndex
+    from ...framework.state.state import State
+    from ...models.pending import Fact
+
+
+class Tie(NamedTuple):
+    """Allocated claims, the `nodes` that reach all their devices, and the names of those devices' nodes."""
+
+    claims: str
+    nodes: Bools
+    location: str
+
+
+def tie_of(state: State, i: int) -> Tie | None:
+    """Return the claims that confine pod i. The scheduler would release one that nobody else has reserved."""
+    cluster, index = state.cluster, device_index(state.cluster)
+    if index is None or state.claims is None:
+        return None
+    masks, hosts = {}, []
+    for key in (claim.key for claim in index.claims_of(i)):
+        allocation = state.claims.allocations.get(key)
+        is_shared = state.claims.reserved.get(key, frozenset()) - {i}
+        if allocation and is_shared and (nodes := index.accessible_nodes(allocation)) is not None:
+            masks[key] = nodes
+            hosts += [cluster.node_names[n] for n in np.flatnonzero(nodes)] or [allocation.node or "no node"]
+    return (
+        Tie(first_names(masks), np.all(list(masks.values()), axis=0), first_names(hosts)) if masks else None
+    )
+
+
+def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
+    """Return what keeps devices on some nodes from pod i, other than pods that use them."""
+    index, claims = device_index(state.cluster), state.claims
+    if index is None or claims is None:
+        return ()
+    specs = (index.spec(claim.key) for claim in index.claims_of(i) if claim.key not in claims.allocations)
+    wanted = [each for spec in specs for request in spec.requests for each in request.alternatives]
+    matching = {device.content for device in index.inventory.contents if _requests_for(device, wanted)}
+    devices = [
+        device
+        for device in index.inventory.devices
+        if device.content in matching and _is_on(index, device, nodes)
+    ]
+    drivers = {device.id.driver for device in index.inventory.contents if device.content in matching}
+    sources = (_taints(index, devices, wanted), _idle_claims(state, devices), _pools(index, drivers, nodes))
+    return tuple(each for source in sources for each in islice(source, MAX_NAMES))
+
+
+def _requests_for(device: Device, wanted: Sequence[Alternative]) -> list[Alternative]:
+    return [each for each in wanted if each.selection and each.selection.match(device) is True]
+
+
+def _is_on(index: DeviceIndex, device: Device, nodes: Bools) -> bool:
+    if name := device.slice.spec.node_name:
+        return name in index.cluster.node_index and bool(nodes[index.cluster.node_index[name]])
+    return all(mask is None or (mask & nodes).any() for mask in (device.slice.nodes, device.nodes))
+
+
+def _taints(index: DeviceIndex, devices: Sequence[Device], wanted: Sequence[Alternative]) -> Iterator[Fact]:
+    rules = index.cluster.snapshot.device_taint_rules
+    tainted = defaultdict(list)
+    for device, taint in ((item, each) for item in devices for each in item.taints):
+        if not any(tolerated([taint], each.tolerations) for each in _requests_for(device, wanted)):
+            origins = (f"DeviceTaintRule {rule.name}" for rule in rules if rule.spec.taint is taint)
+            origin = next(origins, f"ResourceSlice {device.slice.name}")
+            tainted[taint.key, origin].append(f"{device.id.pool}/{device.id.device}")
+    for (key, origin), names in tainted.items():
+        yield fact("tainted-device", *names[:MAX_NAMES], count=len(names), taint=key, origin=origin)
+
+
+def _idle_claims(state: State, devices: Sequence[Device]) -> Iterator[Fact]:
+    assert state.claims is not None
+    ids, reserved = {device.id for device in devices}, state.claims.reserved
+    idle = [
+        key
+        for key, allocation in state.claims.allocations.items()
+        if not any(_may_run(state, consumer) for consumer in reserved.get(key, ()))
+        and any(result.id in ids and not result.admin for result in allocation.results)
+    ]
+    if idle:
+        yield fact("idle-claim", *idle[:MAX_NAMES], count=len(idle))
+
+
+def _may_run(state: State, consumer: int | str) -> bool:
+    """Whether a claim's consumer is a pod on a node, or no pod at all, such as a group."""
+    return (
+        bool(state.node_of[consumer] >= 0) if isinstance(consumer, int) else not consumer.startswith("pods ")
+    )
+
+
+def _pools(index: DeviceIndex, drivers: set[str], nodes: Bools) -> Iterator[Fact]:
+    """Yield the drivers' unusable pools, and the nodes that lack one unlike others of their size."""
+    cluster = index.cluster
+    pools = [
+        [p for p in index.inventory.view(n).pools if p.driver in drivers] for n in range(cluster.n_nodes)
+    ]
+    sizes = [tuple(column) for column in cluster.allocatable.T.tolist()]
+    equipped, numbers = {size for size, own in zip(sizes, pools, strict=True) if own}, np.flatnonzero(nodes)
+    if bare := [cluster.node_names[n] for n in numbers if not pools[n] and sizes[n] in equipped]:
+        yield fact("no-slices", *bare[:MAX_NAMES], count=len(bare), origin=first_names(sorted(drivers)))
+    broken = {str(p): p.invalid for n in numbers for p in pools[n] if p.invalid or p.incomplete}
+    for name, reason in broken.items():
+        yield fact("broken-pool", name, reason=reason or "some of its ResourceSlices are missing")

@@ -1,0 +1,76 @@
+"""Find the member at which a pod group stops fitting, by placing its members one by one.
+
+This is one attempt in each likely domain. It shows an obstacle, and proves nothing.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import numpy as np
+
+from ...framework.cycle.runtime import framework_for
+from ...framework.planning.measures.group_preferences import fitting_copies
+from ...framework.plugins.node_resources_fit import resource_demand
+from ...framework.rules.groups import group_of
+from ...models.pending import MAX_NAMES, PartialGang
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ...framework.definitions.arrays import Bools
+    from ...framework.rules.groups import Group
+    from ...framework.state.state import State
+
+_MAX_PLACEMENTS: Final = 128
+
+
+class StuckMember(NamedTuple):
+    """A member that fits on none of a domain's `nodes` in a `state` that has the members `beside` it."""
+
+    pod: int
+    state: State
+    nodes: Bools
+    beside: PartialGang
+
+
+def stuck_member(state: State, i: int, fitting: Bools, among: Bools | None) -> StuckMember | None:
+    """Return where the group of pod i gets furthest, given the nodes `fitting` that pod alone."""
+    cluster, group = state.cluster, group_of(state.cluster, i)
+    if group is None or not 0 < len(group.pending) <= _MAX_PLACEMENTS:
+        return None
+    domains = defaultdict(list)
+    for n, node in enumerate(cluster.nodes):
+        labels = node.metadata.labels
+        if all(key in labels for key in group.topology_keys):
+            domains[",".join(f"{key}={labels[key]}" for key in group.topology_keys)].append(n)
+    running = [j for j in group.members if state.node_of[j] >= 0]
+    hosts = set(state.node_of[running].tolist())
+    copies = np.minimum(fitting_copies(state, resource_demand(cluster, i)), len(group.members)) * fitting
+    allowed = (name for name, numbers in domains.items() if hosts.issubset(numbers))
+    likeliest = sorted(allowed, key=lambda name: (-copies[domains[name]].sum(), -len(domains[name])))
+    attempts = []
+    for name in likeliest[: _MAX_PLACEMENTS // len(group.pending)]:
+        nodes = np.isin(np.arange(cluster.n_nodes), domains[name]) & (True if among is None else among)
+        if (attempt := _attempt(state.copy(), group, running, name, nodes)) is None:
+            return None
+        attempts.append(attempt)
+    return max(attempts, key=lambda each: (each.beside.members, each.nodes.sum()), default=None)
+
+
+def _attempt(
+    state: State, group: Group, running: Sequence[int], domain: str, nodes: Bools
+) -> StuckMember | None:
+    """Place the members on some nodes, largest first, and return the first that fails."""
+    cluster = state.cluster
+    pending = (j for j in group.pending if state.node_of[j] < 0)
+    for k, j in enumerate(sorted(pending, key=lambda j: cluster.pods[j].request, reverse=True)):
+        framework = framework_for(cluster, j)
+        feasible = framework.bindable(state, j)
+        if not len(feasible := feasible[nodes[feasible]]):
+            names = tuple(cluster.pods[v].key for v in running[:MAX_NAMES])
+            beside = PartialGang(group=group.key, members=len(running) + k, domain=domain, running=names)
+            return StuckMember(j, state, nodes, beside)
+        state.place(j, int(feasible[0]), framework.reserve(state, j, int(feasible[0])))
+    return None

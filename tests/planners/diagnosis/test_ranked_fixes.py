@@ -1,0 +1,117 @@
+"""`explain`, `suggest` and `drain` prefer the changes that keep the user's intent."""
+
+import pytest
+from support.builders import dumps
+from support.builders.core import budget, cluster, node, pod
+
+import kubestow as ks
+from kubestow.instances.manifests import snapshot_of
+from kubestow.models.inputs.step_costs import StepCosts
+
+SEARCH = {"workers": 1, "time_limit": 600}
+ZONE = "topology.kubernetes.io/zone"
+SELECTIVE = (
+    node("a").label(pool="x"),
+    node("b"),
+    pod("old").req(cpu="4").on("a"),
+    pod("p").req(cpu="4").select(pool="x"),
+)
+
+
+def kinds(fixes):
+    return ["+".join(step.kind for step in fix.steps) for fix in fixes]
+
+
+def suggested(snapshot, name, **options):
+    return ks.suggest(snapshot, name, **SEARCH, **options).answer.answers[0].suggestions
+
+
+def common_fixes(snapshot):
+    [cause] = ks.pending(snapshot, **SEARCH).summary.causes
+    assert tuple(each.fix for each in suggested(snapshot, cause.pods[0])) == cause.fixes
+    assert [each.fix for each in suggested(snapshot, cause.pods[0], alternatives=1)] == [cause.fixes[0]]
+    return cause.fixes
+
+
+@pytest.mark.slow
+def test_dropped_rule_comes_last_with_its_drawback():
+    fixes = common_fixes(cluster(*SELECTIVE))
+    assert kinds(fixes) == ["addNode", "nodeSelector"]
+    assert f"drawback: {fixes[1].steps[0].loss}" in " ".join(
+        str(ks.pending(cluster(*SELECTIVE), **SEARCH)).split()
+    )
+    assert [each.cheapest for each in suggested(cluster(*SELECTIVE), "p")] == [False, True]
+
+
+def test_own_costs_decide_the_order():
+    costs = StepCosts(costs={"nodeSelector": 4, "addNode": 9})
+    assert kinds(suggested(cluster(*SELECTIVE), "p", costs=costs)) == ["nodeSelector", "addNode"]
+
+
+@pytest.mark.slow
+def test_repaired_node_ends_its_terminating_pods_without_a_command():
+    stuck = pod("old").req(cpu="4").on("a").terminating(minutes_ago=60)
+    fix = common_fixes(
+        cluster(node("a").taint("node.kubernetes.io/unreachable"), stuck, pod("p").req(cpu="4"))
+    )[0]
+    assert kinds([fix]) == ["repair"]
+    assert not any("kubectl delete" in line for line in fix.kubectl)
+
+
+@pytest.mark.slow
+def test_move_cordons_the_node_that_would_be_taken_again():
+    term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": "web"}}}
+    spec = {
+        "cpu": "3",
+        "affinity": {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}},
+    }
+    nodes = [dumps.node("a", cpu="5"), dumps.node("b1", zone="b"), dumps.node("b2", zone="b")]
+    pods = [dumps.pod("shop/web-0", "a", **spec), dumps.pod("shop/web-1", **spec)]
+    fix = common_fixes(snapshot_of([*nodes, *pods]))[0]
+    assert kinds([fix]) == ["move"]
+    assert (fix.kubectl[0], fix.kubectl[-1]) == ("kubectl cordon a", "kubectl uncordon a")
+
+
+@pytest.mark.parametrize(
+    "version, field, key",
+    [
+        ("scheduling.volcano.sh/v1beta1", "annotations", "scheduling.k8s.io/group-name"),
+        ("scheduling.x-k8s.io/v1alpha1", "labels", "scheduling.x-k8s.io/pod-group"),
+        ("scheduling.run.ai/v2alpha2", "annotations", "pod-group-name"),
+    ],
+)
+def test_translated_gang_is_resized_in_its_own_field(version, field, key):
+    pods = [dumps.pod(f"shop/web-{k}", schedulerName="batch") for k in range(2)]
+    verdict = {"type": "PodScheduled", "status": "False", "message": "3/2 tasks in gang unschedulable"}
+    for each in pods:
+        each["metadata"][field] = {key: "mpi"}
+        each["status"] = {"phase": "Pending", "conditions": [verdict]}
+    gang = dumps.raw("PodGroup", "shop/mpi", version, spec={"minMember": 3})
+    result = ks.pending(snapshot_of([dumps.node("a"), gang, *pods]), **SEARCH)
+    target = f"podgroups.{version.partition('/')[0]} mpi -n shop"
+    assert f"""kubectl patch {target} --type=merge -p '{{"spec":{{"minMember":2}}}}'""" in str(result)
+    assert "minCount" not in str(result)
+    assert not result.summary.observations
+
+
+def test_drain_deletes_the_overlapping_budget_that_exposes_no_pod():
+    pods = [pod(app).label(app=app, team="x").owned(f"ReplicaSet/{app}").on(app) for app in "ab"]
+    budgets = budget("wide", team="x", allowed=1), budget("narrow", app="a", allowed=1)
+    first, second = ks.drain(cluster(node("a"), node("b"), *pods, *budgets), ["a"], **SEARCH).answer.fixes
+    assert (first.kubectl, first.steps[0].loss) == (
+        ("kubectl delete poddisruptionbudget narrow -n default",),
+        None,
+    )
+    assert second.steps[0].loss == "no PDB protects default/b"
+
+
+@pytest.mark.parametrize("app, is_reported", [("web", False), ("wbe", True)])
+def test_affinity_may_exclude_its_own_revision(app, is_reported):
+    others = [{"key": "revision", "operator": "NotIn", "values": ["1"]}]
+    term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": app}, "matchExpressions": others}}
+    rule = {"preferredDuringSchedulingIgnoredDuringExecution": [{"weight": 1, "podAffinityTerm": term}]}
+    pods = [dumps.pod(f"shop/web-{k}", "a", affinity={"podAffinity": rule}) for k in range(2)]
+    for each in pods:
+        each["metadata"]["labels"] = {"app": "web", "revision": "1"}
+    summary = ks.pending(snapshot_of([dumps.node("a"), *pods]), **SEARCH).summary
+    assert bool(summary.ineffective_selectors) == is_reported
