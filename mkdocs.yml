@@ -121,5 +121,6 @@ nav:
   - Development:
       - CONTRIBUTING.md
       - architecture.md
+      - self-checks.md
       - dependencies.md
       - SECURITY.md

@@ -33,7 +33,7 @@ def _totals(plan: Plan) -> str:
     def values(kind: str) -> list[int]:
         return [tier.value for tier in plan.tiers if kind_of(tier.name) == kind]
 
-    placed = " + ".join(f"{value:,}" for value in values("scheduled"))
+    placed = " / ".join(f"{value:,}" for value in values("scheduled"))
     proven = " ✓" if plan.status == "OPTIMAL" else ""
     return f"{placed}; {sum(values('violations'))}, {sum(values('evicted'))}{proven}"
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 from kubestow.models.inputs.scenario import Scenario
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
 from kubestow.models.schedulers import BUILT_IN_SCHEDULERS
+from kubestow.models.snapshot import Snapshot
 from kubestow.planners.comparison.scenarios import simulated_summary
 from kubestow.solver.options import SolveOptions
 
@@ -51,18 +52,19 @@ def replay_of(jobs: Sequence[Job], nodes: int) -> Scenario:
     return scenario_of(nodes, rows)
 
 
-def with_strategy(scenario: Scenario, strategy: str) -> Scenario:
-    """Return a scenario in which NodeResourcesFit scores CPUs and GPUs by a strategy."""
-    scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in ("cpu", GPU)]}
+def with_scoring(snapshot: Snapshot, strategy: str, resources: Sequence[str]) -> Snapshot:
+    """Return a snapshot in which NodeResourcesFit scores some resources by a strategy."""
+    scoring = {"type": strategy, "resources": [{"name": name, "weight": 1} for name in resources]}
     profile = {"pluginConfig": [{"name": "NodeResourcesFit", "args": {"scoringStrategy": scoring}}]}
     configuration = KubeSchedulerConfiguration.model_validate({"profiles": [profile]})
-    return replace(scenario, snapshot=replace(scenario.snapshot, configuration=configuration))
+    return replace(snapshot, configuration=configuration)
 
 
 def measure(trace: str, scheduler: str, jobs: int = JOBS) -> dict[str, Any]:
     selected = sorted(job for job in jobs_of(trace) if job[1] > 0 and job[2] > 0)[:jobs]
     name, strategy = ("greedy", scheduler) if scheduler in STRATEGIES else (scheduler, "MostAllocated")
-    scenario = with_strategy(replay_of(selected, NODES[trace]), strategy)
+    scenario = replay_of(selected, NODES[trace])
+    scenario = replace(scenario, snapshot=with_scoring(scenario.snapshot, strategy, ("cpu", GPU)))
     options = SolveOptions(work_limit=1) if name == "optimal" else SolveOptions(time_limit=60, workers=1)
     start = time.process_time()
     summary, _ = simulated_summary(scenario, name, options)

@@ -1,4 +1,4 @@
-"""docs/benchmarks.md: each benchmark writes its own section between its own markers."""
+"""The pages of results: each benchmark writes its own section between its own markers."""
 
 import platform
 from collections.abc import Mapping, Sequence
@@ -14,8 +14,7 @@ from .registry import BenchSpec
 from .revision import UNKNOWN
 
 PAGE: Final = Path(__file__).resolve().parent.parent / "docs" / "benchmarks.md"
-
-
+SELF_CHECKS: Final = PAGE.with_name("self-checks.md")
 IMAGES: Final = PAGE.parent / "img"
 
 
@@ -93,6 +92,9 @@ def replace_section(page: str, name: str, text: str) -> str:
     return before + block + after
 
 
-def write_section(name: str, text: str, page: Path = PAGE) -> None:
-    """Write a section into the page."""
+def write_section(name: str, text: str, page: Path | None = None) -> None:
+    """Write a section into a page, by default the one that has it."""
+    page = page or (
+        SELF_CHECKS if f"<!-- end: {name} -->" in SELF_CHECKS.read_text(encoding="utf-8") else PAGE
+    )
     write_file(page, replace_section(page.read_text(encoding="utf-8"), name, text))

@@ -7,7 +7,7 @@ import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.plan import Plan, Rights
-from kubestow.models.tiers import level_tier
+from kubestow.models.tiers import kind_of, level_tier
 from kubestow.planners.first_attempt import after_first_attempt
 
 from .gate.campus import campus_cluster
@@ -20,6 +20,16 @@ def placed_by_priority(plan: Plan) -> str:
     return " / ".join(f"{tier.value}{' ✓' if tier.proven else ''}" for tier in tiers)
 
 
+def _victims_by_priority(plan: Plan) -> list[int]:
+    counts: list[int] = []
+    for tier in plan.tiers:
+        if kind_of(tier.name) == "scheduled":
+            counts.append(0)
+        elif kind_of(tier.name) == "evicted":
+            counts[-1] += tier.value
+    return counts
+
+
 def measure(nodes: int, seed: int, rights: Rights, work: float) -> dict[str, Any]:
     cluster = after_first_attempt(snapshot_of(campus_cluster(seed, n_nodes=nodes)))
     comparison = ks.compare(cluster, limits=EvictionLimits(rights=rights), work_limit=work).comparison
@@ -27,6 +37,7 @@ def measure(nodes: int, seed: int, rights: Rights, work: float) -> dict[str, Any
     return {
         "greedy": placed_by_priority(comparison.greedy),
         "optimal": placed_by_priority(optimal),
+        "victims": " / ".join(map(str, _victims_by_priority(optimal))),
         "relying": sum(len(entry.pods) for entry in optimal.extra_rights),
     }
 
@@ -42,10 +53,11 @@ RIGHTS = register(
         description=(
             "`compare` on a generated campus with rack gangs, shared GPUs, topology spread and guarded "
             "PDBs, under both sets of\n[rights](model.md#rights). A cell has the placed pods of each "
-            "priority, highest first."
+            "priority, highest first, or the victims for them.\nFewer victims for one priority outrank "
+            "more pods of the next, so fewer rights can place more pods there."
         ),
         cases=tuple(
-            {"nodes": 30, "seed": seed, "rights": rights, "work": 30.0}
+            {"nodes": 30, "seed": seed, "rights": rights, "work": 15.0}
             for seed in (1, 2, 3)
             for rights in ("full", "kube-scheduler")
         ),
@@ -59,6 +71,7 @@ RIGHTS = register(
             Column("rights", "{rights}"),
             Column("greedy", "{greedy}"),
             Column("optimal", "{optimal}"),
+            Column("its victims", "{victims}"),
             Column("placements by extra rights", "{relying}"),
         ),
     )

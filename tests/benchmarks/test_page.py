@@ -54,8 +54,9 @@ def test_duplicate_benchmark_name_is_rejected(benchmarks):
         benchmarks.register(spec)
 
 
-def test_every_page_section_belongs_to_benchmark(benchmarks):
-    text = (ROOT / "docs" / "benchmarks.md").read_text()
+@pytest.mark.parametrize("file", ["benchmarks.md", "self-checks.md"])
+def test_every_page_section_belongs_to_benchmark(benchmarks, file):
+    text = (ROOT / "docs" / file).read_text()
     specs = benchmarks.load_all()
     names = re.findall(r"<!-- benchmark: (.*) -->", text)
     assert names
