@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from ..models.plan import Plan
     from ..simulation.engine import Simulation
     from ..simulation.job_ledger import JobRecord
+    from ..solver.options import SolveOptions
 
 Scheduler = str | Callable[[Snapshot], object]
 
@@ -134,7 +135,9 @@ def simulate(
         jobs_file = None if jobs is None else stack.enter_context(output_file(str(jobs)))
         name_in_log = len(schedulers) > 1
         runs = {
-            name: _run(simulation_of(scenario, each, options), name, log_file, name_in_log, show_progress)
+            name: _run(
+                _prepared(scenario, each, options, show_progress), name, log_file, name_in_log, show_progress
+            )
             for name, each in schedulers.items()
         }
         if metrics_file is not None:
@@ -201,6 +204,15 @@ def _notes_of(scenario: Scenario) -> list[str]:
         *filter(None, [snapshot.release_note]),
         *_leak_notes(snapshot),
     ]
+
+
+def _prepared(
+    scenario: Scenario, scheduler: str | Decide, options: SolveOptions, show_progress: bool
+) -> Simulation:
+    with ExitStack() as stack:
+        if show_progress and scheduler == "hindsight":
+            stack.enter_context(ProgressReport(sys.stderr)).watch("searching for the best schedule")
+        return simulation_of(scenario, scheduler, options)
 
 
 def _run(

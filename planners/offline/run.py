@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
+from itertools import count
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
     from .jobs import KnownJobs
 
 _RIVALS: Final = ("shortest-first", "easy-backfill", "greedy", "fifo")
+_JOBS_PER_CHECK: Final = 5_000  # longer runs are checked less often
 _COST_OF_RUNS: Final = 30
 """The replays and the rivals take about this many times as long as reading the jobs."""
 
@@ -82,14 +85,15 @@ def _total_wait(run: Simulation) -> int:
 
 def _wait_if_below(run: Simulation, limit: int) -> int | None:
     """Return a run's total wait; None as soon as that reaches a limit, or a pod is evicted."""
+    calls = count()
+
+    def is_behind() -> bool:
+        return bool(run.record.evictions) or _total_wait(run) >= limit
 
     def check(_: float) -> None:
-        if run.record.evictions or _total_wait(run) >= limit:
+        if next(calls) % (1 + len(run.world.jobs.records) // _JOBS_PER_CHECK) == 0 and is_behind():
             raise _Behind
 
-    try:
+    with suppress(_Behind):
         run.run(check)
-        check(0)
-    except _Behind:
-        return None
-    return _total_wait(run)
+    return None if is_behind() else _total_wait(run)
