@@ -51,6 +51,10 @@ class LocalSearchMethod(Method):
         self._arrays, self._baseline = arrays, baseline
         self._stalled: dict[int, bool] = {}  # by tier: whether its last turn gained nothing
 
+    def restart(self) -> None:
+        """Try to load the kernel again."""
+        self._arrays.is_unavailable = False
+
     def exclusion_key(self, tier: int) -> Hashable:
         """Let several threads search a tier only once it has stalled: a gain of one discards the others'."""
         return object() if self._stalled.get(tier) else (self, tier)

@@ -88,7 +88,11 @@ class ColumnGeneration(RelaxedMethod):
     def __init__(self, problem: RelaxedProblem, share: float, *, urgent: bool = False) -> None:
         super().__init__(problem, share)
         self._urgent = urgent
-        self._unavailable = False  # whether the kernel will never be there
+        self._unavailable = False  # whether the kernel will not be there before the deadline
+
+    def restart(self) -> None:
+        """Try to load the kernel again."""
+        self._unavailable = False
 
     def applies(self, tier: int) -> bool:
         """Whether the tier has a model, whose relaxation can be built now or has time for an iteration."""

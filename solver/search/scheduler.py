@@ -73,6 +73,10 @@ class Method(ABC):
     def applies(self, tier: int) -> bool:
         """Whether it is valid for the problem, and can work on a tier now."""
 
+    def restart(self) -> None:
+        """Forget what it gave up for lack of time, since the search starts with a new deadline."""
+        return
+
     def is_urgent(self, tier: int) -> bool:
         """Whether its next turn on a tier goes first, because it is cheap or often ends the search."""
         return False
@@ -129,6 +133,8 @@ def schedule(
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
     """
+    for method in methods:
+        method.restart()
     with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
         _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline).run()
 
