@@ -175,6 +175,20 @@ def _plot_intervals(
         ]
         bars = [[length / unit for length in side] for side in error_bars(points)]
         axes.errorbar(list(line), [mean / unit for mean, _, _ in points], bars, capsize=3, **style)
+    if len(line) > 1 and len(axes.containers) > 2:
+        _set_side_by_side(axes)
+
+
+def _set_side_by_side(axes: Axes) -> None:
+    """Shift lines that share their ticks by a few points, so that no interval hides another."""
+    from matplotlib.transforms import ScaledTranslation
+
+    for number, container in enumerate(axes.containers):
+        points = 4 * (number - (len(axes.containers) - 1) / 2)
+        for artist in container.get_children():
+            artist.set_transform(
+                axes.transData + ScaledTranslation(points / 72, 0, axes.figure.dpi_scale_trans)
+            )
 
 
 def _plot_bounds_and_failures(
