@@ -136,18 +136,17 @@ def simulation_report(document: Mapping[str, Any]) -> RenderableType:
 
 
 def _bound_lines(runs: Mapping[str, Any]) -> Iterator[str]:
-    for name, run in runs.items():
-        if (bound := run.get("waitBound")) and (distance := run.get("waitAboveBoundSeconds")) is not None:
-            gap = (
-                f"{distance / bound['meanSeconds']:.1%}".replace("%", " %")
-                if bound["meanSeconds"] >= 1
-                else _seconds(distance)
-            )
-            status = "proven optimal within 0.1 s" if bound["proven"] else f"{gap} above that"
-            lower_bound = _seconds(bound["meanSeconds"])
-            yield f"without preemption, the mean wait is at least {lower_bound}; {name} is {status}"
-            if others := [other for other, each in runs.items() if each.get("waitAboveBoundSeconds") is None]:
-                yield f"the bound is not applied to runs that evict or leave jobs out: {', '.join(others)}"
+    distances = {name: run.get("waitAboveBoundSeconds") for name, run in runs.items()}
+    for name, bound in ((name, run["waitBound"]) for name, run in runs.items() if run.get("waitBound")):
+        seconds, distance = bound["meanSeconds"], distances[name]
+        line = f"without preemption, the mean wait is at least {_seconds(seconds)}"
+        if bound["proven"]:
+            line += f"; {name} is proven optimal, up to 0.1 s of wait"
+        elif distance is not None and seconds >= 1:
+            line += f"; {name} is {100 * distance / seconds:.1f} % above that"
+        yield line
+        if runs[name]["jobs"]["arrived"] and (others := [k for k, each in distances.items() if each is None]):
+            yield f"the bound is not applied to runs that evict or leave jobs out: {', '.join(others)}"
 
 
 def _outcome(run: Mapping[str, Any]) -> str:

@@ -10,10 +10,10 @@ TOLERANCE: Final = SECOND // 10
 
 
 class WaitBound(NamedTuple):
-    """Total waits in nanoseconds, the number of jobs, and how many of them no scheduler can start."""
+    """A bound on the total wait in nanoseconds. No scheduler can start `n_unschedulable` of the jobs."""
 
     lower_bound: int
-    achieved: int
+    is_proven: bool
     n_jobs: int
     n_unschedulable: int
 
@@ -21,7 +21,7 @@ class WaitBound(NamedTuple):
         """Return the `waitBound` of a summary."""
         return {
             "meanSeconds": 1000 * self.lower_bound // (max(self.n_jobs, 1) * SECOND) / 1000,
-            "proven": self.achieved - self.lower_bound <= TOLERANCE * self.n_jobs,
+            "proven": self.is_proven,
             "unschedulable": self.n_unschedulable,
         }
 
@@ -34,7 +34,7 @@ def with_distances(runs: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, An
         jobs, mean = run["jobs"], run["jobs"]["waitSeconds"]["mean"]
         if bound is None or mean is None or run["evictions"] or jobs["interruptions"]:
             return {}
-        applies = "waitBound" in run or jobs["pending"] <= bound["unschedulable"]
+        applies = jobs["pending"] <= bound["unschedulable"]
         return {"waitAboveBoundSeconds": round(mean - bound["meanSeconds"], 3)} if applies else {}
 
     return {name: run | distance(run) for name, run in runs.items()}

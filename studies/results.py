@@ -134,7 +134,7 @@ def _with_distances(results: list[Result]) -> list[Result]:
         source, values = bounded.get((result.first_row.instance, result.first_row.variant)), result.values
         if source is None or "waitMeanSeconds" not in values or values["evicted"] or values["interruptions"]:
             return result
-        if result is not source and values["pending"] > source.values[UNSCHEDULABLE]:
+        if values["pending"] > source.values[UNSCHEDULABLE]:
             return result
         distance = round(values["waitMeanSeconds"] - source.values[WAIT_BOUND], 3)
         row = result.details[0].model_copy(

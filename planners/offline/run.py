@@ -6,7 +6,8 @@ from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from itertools import count
-from typing import TYPE_CHECKING, Final
+from math import inf
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
@@ -32,6 +33,13 @@ _COST_OF_RUNS: Final = 30
 """The replays and the rivals take about this many times as long as reading the jobs."""
 
 
+class _Result(NamedTuple):
+    """Lower is better. A run that ends early must not win by the waits that it cuts short."""
+
+    leaves_jobs_out: bool
+    total_wait: int
+
+
 class _Behind(Exception):
     """A run can no longer beat the best one."""
 
@@ -39,27 +47,34 @@ class _Behind(Exception):
 def hindsight_run(
     scenario: Scenario, options: SolveOptions, run_of: Callable[[str], Simulation]
 ) -> Simulation:
-    """Return a run that has yet to start. No rival has a lower mean wait without evicting a pod."""
+    """Return a run that has yet to start. No rival has a better `_Result` without evicting a pod."""
     start, jobs = monotonic(), known_jobs(scenario)
     seconds = max(0.95 * options.time_limit - _COST_OF_RUNS * (monotonic() - start), options.time_limit / 3)
     plan, bound = _search(jobs, replace(options, time_limit=seconds))
     prepare: Callable[[], Simulation] = partial(Simulation, scenario, partial(Dispatcher, plan))
-    replay, note = prepare(), ""
+    replay, n_unschedulable = prepare(), jobs.n_jobs - len(jobs.numbers)
+
+    def result_of(run: Simulation) -> _Result:
+        return _Result(run.world.jobs.n_queued > n_unschedulable, _total_wait(run))
+
     replay.run()
-    best_wait = _total_wait(replay)
-    for name in _RIVALS:
-        if best_wait > bound and (wait := _wait_if_below(run_of(name), best_wait)) is not None:
-            if best_wait - wait > TOLERANCE * jobs.n_jobs or note:
-                note = (
-                    f"hindsight follows {name}, which its search did not beat; a longer time limit may help"
-                )
-            prepare, best_wait = partial(run_of, name), wait
-    if best_wait < bound:
+    own = best = result_of(replay)
+    followed = ""
+    for name in _RIVALS if own > (False, bound) else ():
+        rival = run_of(name)
+        if _stays_below(rival, inf if best.leaves_jobs_out else best.total_wait) and result_of(rival) < best:
+            prepare, best, followed = partial(run_of, name), result_of(rival), name
+    if best.total_wait < bound:
         raise InternalError(f"hindsight: a run of {scenario.name} beats the lower bound")
     run = prepare()
-    run.record.wait_bound = WaitBound(bound, best_wait, jobs.n_jobs, jobs.n_jobs - len(jobs.numbers))
-    if note:
-        run.record.note(note)
+    is_proven = not best.leaves_jobs_out and best.total_wait - bound <= TOLERANCE * jobs.n_jobs
+    run.record.wait_bound = WaitBound(bound, is_proven, jobs.n_jobs, n_unschedulable)
+    if own.leaves_jobs_out and not scenario.is_open_ended:
+        run.record.note(
+            "the run ends before hindsight's own schedule has started all jobs; set a longer duration"
+        )
+    if followed and abs(own.total_wait - best.total_wait) > TOLERANCE * jobs.n_jobs:
+        run.record.note(f"hindsight follows {followed}, which its search did not beat")
     if len({job.priority for job in replay.world.jobs.records if is_measured(job, 0)}) > 1:
         run.record.note("hindsight weighs all jobs equally, whatever their priority, and never preempts")
     return run
@@ -83,8 +98,8 @@ def _total_wait(run: Simulation) -> int:
     return sum(total_wait(job, run.world.clock.now) for job in run.world.jobs.records if is_measured(job, 0))
 
 
-def _wait_if_below(run: Simulation, limit: int) -> int | None:
-    """Return a run's total wait; None as soon as that reaches a limit, or a pod is evicted."""
+def _stays_below(run: Simulation, limit: float) -> bool:
+    """Run until a pod is evicted or the total wait reaches a limit; return whether neither happens."""
     calls = count()
 
     def is_behind() -> bool:
@@ -96,4 +111,4 @@ def _wait_if_below(run: Simulation, limit: int) -> int | None:
 
     with suppress(_Behind):
         run.run(check)
-    return None if is_behind() else _total_wait(run)
+    return not is_behind()

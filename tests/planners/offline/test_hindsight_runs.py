@@ -52,8 +52,6 @@ def enumerated_mean_wait(scenario):
 @pytest.mark.parametrize("seed", SEEDS)
 def test_the_replay_and_the_bound_equal_enumeration(seed):
     scenario = random_trace(seed, 5, n_nodes=3, cycle=0)
-    if seed % 3 == 2:
-        scenario = replace(scenario, duration=100 * SECOND, overtime=0)
     best, summary = enumerated_mean_wait(scenario), runs_of(scenario, "hindsight")["hindsight"]
     assert best - 0.1 <= summary["waitBound"]["meanSeconds"] <= best == pytest.approx(mean_wait(summary))
     assert summary["waitBound"]["proven"]
@@ -74,6 +72,20 @@ def test_the_bound_is_not_applied_to_preemption_or_omitted_jobs():
     )
     assert mean_wait(runs["greedy"]) < mean_wait(runs["hindsight"]) == 10
     assert [name for name, each in runs.items() if "waitAboveBoundSeconds" in each] == ["fifo", "hindsight"]
+
+
+def test_it_does_not_win_by_a_job_that_the_end_cuts_off():
+    jobs = [
+        TimedJob(0, "wide", template(4), 49 * SECOND),
+        *(TimedJob(0, name, template(2), 999 * SECOND) for name in "ab"),
+    ]
+    scenario = replace(trace([node(0, 4, 4)], jobs), duration=60 * SECOND, overtime=0, is_open_ended=False)
+    greedy, hindsight = runs_of(scenario, ["greedy", "hindsight"]).values()
+    assert (hindsight["jobs"]["scheduled"], mean_wait(hindsight)) == (3, mean_wait(greedy))
+    assert "set a longer duration" in hindsight["notes"][0]
+    cut = runs_of(replace(scenario, duration=30 * SECOND), "hindsight")["hindsight"]
+    assert not cut["waitBound"]["proven"]
+    assert "waitAboveBoundSeconds" not in cut
 
 
 def test_it_follows_a_better_rival(monkeypatch):
