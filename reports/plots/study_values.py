@@ -183,6 +183,7 @@ def _set_side_by_side(axes: Axes) -> None:
     """Shift lines that share their ticks by a few points, so that no interval hides another."""
     from matplotlib.transforms import ScaledTranslation
 
+    axes.set_xmargin(0.025 * len(axes.containers))
     for number, container in enumerate(axes.containers):
         points = 4 * (number - (len(axes.containers) - 1) / 2)
         for artist in container.get_children():
