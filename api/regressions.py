@@ -14,6 +14,7 @@ from ..planners.comparison.compare import regressions
 from ..reports.files.document import read_document, validated
 
 if TYPE_CHECKING:
+    from ..models.progress import ProgressListener
     from ..models.snapshot import Snapshot
     from ..solver.options import SolveOptions
     from ..studies.external import ExternalScheduler
@@ -41,17 +42,23 @@ def _runnable(scheduler: Any, timeout: float) -> ExternalScheduler:
 
 
 def decisions_of(
-    scheduler: Any, timeout: float, snapshot: Snapshot, options: SolveOptions
+    scheduler: Any, timeout: float, snapshot: Snapshot, options: SolveOptions, watch: ProgressListener
 ) -> tuple[Plan, list[str]]:
     """Return the plan of a user's scheduler, and notes. If it is repeated, that is the median run."""
     from ..studies.own_runs import median_run, range_notes, scored_run
     from ..studies.services import reusing_services
 
     scheduler = _runnable(scheduler, timeout)
+    n_runs, runs = scheduler.runs_per_round(), []
     with reusing_services():
-        runs = [scored_run(scheduler, snapshot, options) for _ in range(scheduler.runs_per_round())]
+        for k in range(n_runs):
+            watch(f"your scheduler, run {k + 1} of {n_runs}")
+            runs.append(scored_run(scheduler, snapshot, options))
     plan = median_run(runs).solved.plan
-    return plan, [*plan.notes, *range_notes(scheduler.name, runs)]
+    notes = range_notes(scheduler.name, runs)
+    if n_runs > 1 and not notes:
+        notes = [f"scheduler {scheduler.name}: all {n_runs} runs have the same value in every tier"]
+    return plan, [*notes, *plan.notes]
 
 
 def read_comparison(file: str) -> Comparison:

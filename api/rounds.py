@@ -240,7 +240,8 @@ def compare(
         cluster = served_by(cluster, scheduler, scheduler_timeout)
     notes = list(cluster.notes)
     if scheduler is not None:
-        plan, scheduler_notes = decisions_of(scheduler, scheduler_timeout, cluster.snapshot, options)
+        watch = observer(progress).watch
+        plan, scheduler_notes = decisions_of(scheduler, scheduler_timeout, cluster.snapshot, options, watch)
         placements, notes = Solution(plan), notes + scheduler_notes
     if moves not in (None, MoveOptions()) and not reschedule:
         notes.append("moves is ignored, because it applies only with reschedule")

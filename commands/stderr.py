@@ -90,7 +90,7 @@ def flush_notes() -> None:
     """Write the waiting notes for which lines are left, warnings first, and count the others."""
     ctx = click.get_current_context(silent=True)
     is_written: dict[Note, bool] = ctx.meta.get(_NOTES, {}) if ctx else {}
-    waiting = sorted((each for each in is_written if not is_written[each]), key=lambda n: not n.is_warning)
+    waiting = sorted((each for each in is_written if not is_written[each]), key=lambda n: n.rank)
     lines = list(map(_shortened, waiting[: _MAX_NOTES - sum(is_written.values())]))
     if hidden := len(waiting) - len(lines):
         lines[-1] += f" (-v shows {hidden} more {'note' if hidden == 1 else 'notes'})"

@@ -35,6 +35,8 @@ class ManagedJob:
         If the system may evict it without a preemptor, as after a timeout, the cause of that condition.
     reserved : tuple
         Its part of `Quota.used`, by quota name. Evicting its pods does not free that.
+    priority : int or None
+        Its priority in that system, if it has one apart from its pods'.
     """
 
     system: System
@@ -46,3 +48,4 @@ class ManagedJob:
     required_labels: tuple[str, ...] = ()
     own_eviction: str = ""
     reserved: tuple[tuple[str, int], ...] = ()
+    priority: int | None = None

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Final, Literal
 
 NoteKind = Literal["warning", "late", "routine", "default"]
 """`late` warns that the time limit was exceeded. A `routine` note only says how the input was read, and a
 `default` one names a default, which matters only beside an answer."""
+
+STAND_IN: Final = "greedy is kube-scheduler's algorithm, not"
+"""Begins the note that another system decides. Documents keep no kinds, so these words identify it."""
 
 
 class Note(str):
@@ -38,6 +41,11 @@ class Note(str):
     def is_warning(self) -> bool:
         """Whether it may change how the answer is read."""
         return self.kind in ("warning", "late")
+
+    @property
+    def rank(self) -> int:
+        """Its place among notes: first the one on what greedy stands for, then warnings, then the rest."""
+        return 0 if STAND_IN in self else 1 if self.is_warning else 2
 
     def with_prefix(self, prefix: str) -> Note:
         """Return it with some words in front."""

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 from .kubernetes.node import Taint
 from .node_matching import first_untolerated, selects
+from .notes import STAND_IN
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -35,7 +36,7 @@ def baseline_notes(snapshot: Snapshot) -> list[str]:
     """Return a note if another system, for which greedy only stands in, decides on a pending pod."""
     systems = " or ".join(deciding_systems(snapshot))
     remedy = "score its own result with compare --placements LATER_DUMP"
-    return [f"greedy is kube-scheduler's algorithm, not {systems}; {remedy}"] if systems else []
+    return [f"{STAND_IN} {systems}; {remedy}"] if systems else []
 
 
 def without_reservations(snapshot: Snapshot, job_keys: Collection[str]) -> Snapshot:

@@ -56,12 +56,11 @@ def translate(translation: Translation) -> None:
             _restrict_to_pool(translation, group, pod, has_pools=has_pools)
         gang = replace(_tree(translation, spec, pods, topologies), name=group.name)
         translation.add("KAI", gang)
-        translation.manage(
-            ManagedJob("KAI", group.key, required_labels=_level_labels(spec, topologies)), pods
-        )
         translation.record_waiting_reason(group, group.status.scheduling_conditions, pods)
         if pods:
             priority = priorities.get(spec.priority_class_name, max(pod.priority for pod in pods))
+            levels = _level_labels(spec, topologies)
+            translation.manage(ManagedJob("KAI", group.key, required_labels=levels, priority=priority), pods)
             queue = (
                 spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
             )

@@ -31,6 +31,7 @@ from .kueue_evictions import OwnEvictions
 from .kueue_exclusions import counts_other_resources, is_shown_to_count, uncounted_resources
 from .kueue_preemption import KueueJob, LaterVictims, PreemptionCandidates
 from .kueue_quotas import QueueTree, queue_title
+from .kueue_status import record_reason
 from .kueue_workloads import desired_pod_count
 from .queued_jobs import allow_preemption
 from .translation import annotation_or_label
@@ -93,17 +94,28 @@ class KueueAdmission:
         translation = self._translation
         pods = [pod for item in sets for pod in item.pods]
         admitted = bool(workload.status.admission) or any(pod.spec.node_name for pod in pods)
-        translation.record_waiting_reason(workload, workload.status.conditions, pods)
+        record_reason(translation, workload, pods)
         queue = self._flavors.queue_of(workload)
         checks = self._flavors.fit_check([choice for item in sets for choice in item.choices])
         cause = (
             self._own_evictions.cause(workload, queue, pods, has_hosts=checks == "hosts") if admitted else ""
         )
-        managed = ManagedJob("Kueue", workload.key, checks, is_admitted=admitted, own_eviction=cause)
+        managed = ManagedJob(
+            "Kueue",
+            workload.key,
+            checks,
+            is_admitted=admitted,
+            own_eviction=cause,
+            priority=workload.spec.priority,
+        )
         translation.manage(managed, pods)
         if not (admitted and workload.spec.active) and (reason := self._ineligible(workload, queue, pods)):
             translation.keep_pending(reason, pods)
             return
+        if not workload.status.admission and (queue is None or not self._flavors.input_has_flavors):
+            unstarted = (item.pods for item in sets if not any(pod.spec.node_name for pod in item.pods))
+            text = "the input lacks a Kueue queue or its flavors, so any flavor is allowed"
+            translation.caveat(text, (pod for members in unstarted for pod in members))
         created = workload.metadata.creation_timestamp or translation.snapshot.now
         times = (c.last_transition_time for c in workload.status.conditions if c.type == "QuotaReserved")
         job = KueueJob(
@@ -114,6 +126,8 @@ class KueueAdmission:
             reserved_at=next(times, None) or created,
             uses_topology=checks != "quota",
         )
+        managed = replace(managed, priority=job.priority)
+        translation.manage(managed, pods)
         # The pods get the job's priority for ordering, but kube-scheduler preempts by their own priority.
         # With topology, Kueue admits a job only onto free capacity, so kube-scheduler evicts nothing for it.
         for pod in job.pending:

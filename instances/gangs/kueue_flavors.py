@@ -75,7 +75,7 @@ class Flavors:
         self._overlaps: dict[tuple[str, str], bool] = {}
 
     @property
-    def _input_has_flavors(self) -> bool:
+    def input_has_flavors(self) -> bool:
         """Whether the input has any ResourceFlavor. If not, every flavor is assumed to match all nodes."""
         return bool(self._flavors)
 
@@ -89,7 +89,7 @@ class Flavors:
 
     def missing(self, queue: ClusterQueue) -> str:
         """Return a queue's flavor or Topology that the input lacks, although it has others of that kind."""
-        if not self._input_has_flavors:
+        if not self.input_has_flavors:
             return ""
         for name in (item.name for group in queue.spec.resource_groups for item in group.flavors):
             if name not in self._flavors:
@@ -132,7 +132,7 @@ class Flavors:
         choices = []
         for group in queue.spec.resource_groups:
             names = [item.name for item in group.flavors]
-            if self._input_has_flavors:
+            if self.input_has_flavors:
                 flavors = [self._flavors[name] for name in names if name in self._flavors]
             else:
                 flavors = [kueue.ResourceFlavor(metadata=ObjectMeta(name=name)) for name in names]
@@ -152,9 +152,6 @@ class Flavors:
         if any(pod.spec.node_name for pod in pods):  # it has started, with flavors that are not recorded
             return []
         queue = self.queue_of(workload)
-        if queue is None or not self._input_has_flavors:
-            text = "the input lacks a Kueue queue or its flavors, so any flavor is allowed"
-            self._translation.caveat(text, pods)
         if queue is None:
             choices = self._eligible_without_queue(request, pods[0])
         else:
@@ -187,7 +184,7 @@ class Flavors:
 
     def _eligible_without_queue(self, request: kueue.TopologyRequest, pod: Pod) -> list[FlavorChoice]:
         """Return one choice among all compatible flavors of the input."""
-        if not self._input_has_flavors:
+        if not self.input_has_flavors:
             return []
         flavors = self._flavors.values()
         return [FlavorChoice([item for item in flavors if not self._mismatches(item.spec, request, pod)])]
@@ -199,7 +196,7 @@ class Flavors:
         offered = self._offered(queue)
         requested = {"pods", *(resource for resource, amount in pod_requests(pod).items() if amount)}
         used = [choice for choice in offered if requested.intersection(choice.resources)]
-        if not self._input_has_flavors:
+        if not self.input_has_flavors:
             return used
         # Setting `unconstrained` at all, even to false, asks Kueue for topology-aware scheduling.
         asks_for_topology = bool(request.levels) or request.unconstrained is not None

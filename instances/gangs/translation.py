@@ -180,8 +180,12 @@ class Translation:
         # Until quota is reserved, Kueue's condition Admitted only says that there is no reservation.
         ranked = sorted(conditions, key=lambda condition: condition.type == "QuotaReserved")
         if messages := [c.message for c in ranked if c.message and _shows_waiting(c)]:
-            status = f"{title(item)} reports: {' '.join(messages[-1].split())}"
-            self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
+            self.record_status(item, messages[-1], pods)
+
+    def record_status(self, item: KubeObject, message: str, pods: Iterable[Pod]) -> None:
+        """Record on a job's pending pods what the job reports."""
+        status = f"{title(item)} reports: {' '.join(message.split())}"
+        self.set_queueing((pod for pod in pods if not pod.spec.node_name), status=status)
 
     def set_queueing(self, pods: Iterable[Pod], **fields: Hashable) -> None:
         """Replace fields of the pods' `queueing`. Equal results share one object, to save time and memory."""

@@ -30,7 +30,7 @@ from ...solver.plans.device_allocations import allocation_documents, chosen_devi
 from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay_moves
-from ..diagnosis.why.domains import counting_proof_of_group, domain_counts
+from ..diagnosis.why.domains import counting_proof_of_group, counts_by_single_keys, domain_counts
 from ..diagnosis.why.reasons import lifted
 from ..diagnosis.why.spread_counts import spread_counts_field
 from ..diagnosis.why.subjects import find_subject
@@ -161,7 +161,8 @@ def _check_core(
     # then counted without the other pending pods, so they cannot be compared with a count of the whole input.
     ignores_other_pending = bool(document.get("beside"))
     if document.get("domains") is not None and not ignores_other_pending:
-        matches = domain_counts(subject, core) == document["domains"]
+        rows = domain_counts(subject, core)
+        matches = document["domains"] in (rows, counts_by_single_keys(subject, core) or rows)
         yield Finding("the capacity of each domain", matches, "recounted")
     if is_undecided:
         yield Finding("no plan places it while all of them apply", None, "the answer is undecided")
@@ -336,8 +337,8 @@ def _check_impossibility(
         detail = f"{len(proof['nodes'])} nodes recounted"
         yield Finding(claim, not errors, errors[0] if errors else detail)
     elif proof["kind"] == "countingByDomain":
-        recounted = counting_proof_of_group(subject, core)
-        same = recounted is not None and recounted["domains"] == proof["domains"]
+        recounted = (counting_proof_of_group(subject, core, by_single_keys=old) for old in (False, True))
+        same = any(each is not None and each["domains"] == proof["domains"] for each in recounted)
         yield Finding(claim, same, f"{len(proof['domains'])} domains recounted")
     cluster = build_cluster(relaxed)
     is_placeable = places_any(cluster)

@@ -250,14 +250,16 @@ def _core_summary(document: Mapping[str, Any]) -> str:
     if proof["kind"] == "counting" and (sentence := _counting_summary(core, proof)):
         return sentence
     if proof["kind"] == "countingByDomain":
-        return _domain_summary(proof["domains"])
+        table = document.get("domains") or ()  # it may split the proof's domains by further keys
+        return _domain_summary(table if table and "," in table[0]["key"] else proof["domains"])
     return f"{_rules_summary(core)}."
 
 
 def _domain_summary(domains: Sequence[Mapping[str, Any]]) -> str:
     """Describe the topology domain that is the fewest pods short of holding the group."""
     nearest = min(domains, key=lambda row: (row["short"], row["domain"]))
-    location = f"{nearest['key']}={nearest['domain']}" if nearest["key"] else "the whole cluster"
+    labels = zip(nearest["key"].split(","), nearest["domain"].split("/"), strict=False)
+    location = ",".join(map("=".join, labels)) if nearest["key"] else "the whole cluster"
     limit = f" ({nearest['limitedBy']})" if nearest["limitedBy"] else ""
     if nearest["running"] >= nearest["needed"]:
         return f"The group runs in {location}, which has no capacity{limit} for one more."

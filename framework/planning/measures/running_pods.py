@@ -7,10 +7,18 @@ from ....models.plan import Plan, RunningPods
 from ...index.cluster import Cluster
 
 
-def running_pods(cluster: Cluster, optimal: Plan, greedy: Plan) -> tuple[RunningPods, ...]:
-    """Return the counts of each priority, highest first. Terminating pods do not count."""
+def running_pods(
+    cluster: Cluster, optimal: Plan, greedy: Plan, *, by_job: bool = True
+) -> tuple[RunningPods, ...]:
+    """Return the counts of each priority, highest first. Terminating pods do not count.
+
+    With `by_job`, a running pod of a queued job counts under the job's priority, as its pending pods do.
+    """
     priorities = {info.key: info.priority for info in cluster.pods if not info.terminating}
     bound = {cluster.pods[i].key for i in cluster.bound}
+    for key, job in cluster.snapshot.managed_jobs.items():
+        if by_job and job.priority is not None and key in bound and key in priorities:
+            priorities[key] = job.priority
 
     def counts(keys: Iterable[str]) -> Counter[int]:
         return Counter(priorities[key] for key in keys if key in priorities)

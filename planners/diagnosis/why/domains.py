@@ -21,7 +21,7 @@ from .counting import excluded_nodes, fixed_pods_of
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ....framework.definitions.arrays import Ints
+    from ....framework.definitions.arrays import Bools, Ints
     from ....framework.rules.groups import Group
     from .counting import FixedPods
     from .reasons import Reason, Subject
@@ -33,34 +33,64 @@ NODE_PROPERTY_KINDS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity",
 
 
 def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
-    """Return a row for each domain of each required key of a gang, smallest shortfall first.
+    """Return a row for each domain of a gang, smallest shortfall first.
+
+    A domain has one value of each required key in the core. The gang's other keys count too if they split
+    these domains, as blocks do for racks of the same name.
 
     Returns
     -------
     list of dict
         With these fields:
 
-        - `key`, `domain`: the topology key and its value.
+        - `key`, `domain`: the topology keys, joined by commas, and their values, joined by slashes.
         - `needed`: the gang's minCount.
         - `running`: the members that run in the domain.
         - `room`: the most pending members that fit; 0 if a member that cannot be evicted runs elsewhere.
         - `short`: the new members needed (at least one) minus `room`; 0 if there is enough room.
         - `limitedBy`: the most limiting resource, or None.
     """
+    keys = _keys_in_core(subject, core)
+    rows = _counts(subject, core, keys)
+    if subject.group and 0 < len(keys) < len(subject.group.topology_keys):
+        return max(rows, _counts(subject, core, subject.group.topology_keys), key=len)
+    return rows
+
+
+def counts_by_single_keys(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
+    """Return rows for each required key on its own, as answers up to 0.5 have them."""
+    return [row for key in sorted(_keys_in_core(subject, core)) for row in _counts(subject, core, [key])]
+
+
+def _keys_in_core(subject: Subject, core: Sequence[Reason]) -> list[str]:
+    if subject.group is None:
+        return []
+    owner = f"PodGroup {subject.group.key}"
+    keys = {reason.facts["key"] for reason in core if reason.kind == "topology" and reason.object == owner}
+    return [key for key in subject.group.topology_keys if key in keys]
+
+
+def _counts(subject: Subject, core: Sequence[Reason], keys: Sequence[str]) -> list[dict[str, Any]]:
+    """Return the rows of `domain_counts` for the combination of some keys."""
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:  # the subject is not a whole gang
         return []
     fixed = fixed_pods_of(subject, core)
     rows = []
-    for row in _rows(subject, group, core, fixed):
+    for row in _rows(subject, group, core, fixed, keys):
         n_new_needed = max(1, row["needed"] - row["running"])
         rows.append({**row, "short": max(0, n_new_needed - row["room"])})
-    return sorted(rows, key=lambda row: (row["key"], row["short"], row["domain"]))
+    return sorted(rows, key=lambda row: (row["short"], row["domain"]))
 
 
-def counting_proof_of_group(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] | None:
-    """Return a JSON proof that a gang fits in no domain of some required key, or None."""
-    rows = domain_counts(subject, core)
+def counting_proof_of_group(
+    subject: Subject, core: Sequence[Reason], *, by_single_keys: bool = False
+) -> dict[str, Any] | None:
+    """Return a JSON proof that a gang fits in no domain of the core's required keys, or None."""
+    if by_single_keys:
+        rows = counts_by_single_keys(subject, core)
+    else:
+        rows = _counts(subject, core, _keys_in_core(subject, core))
     kinds = {reason.kind for reason in core}
     # A proof needs one of two rules: the minCount, or a topology key by which running members tie the group
     # to their domain.
@@ -99,7 +129,7 @@ def has_running_members(subject: Subject) -> bool:
 
 
 def _rows(
-    subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods
+    subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods, keys: Sequence[str]
 ) -> Iterator[dict[str, Any]]:
     """Yield the rows of `domain_counts`, without `short`."""
     cluster = subject.cluster
@@ -108,25 +138,30 @@ def _rows(
     fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
     # This includes gated members, because a scheduling gate is a separate reason.
     n_members = len(subject.pods)
-    owner = f"PodGroup {group.key}"
-    required_keys = {
-        reason.facts["key"] for reason in core if reason.kind == "topology" and reason.object == owner
-    }
-    keys = [key for key in group.topology_keys if key in required_keys]
-    for key in keys or [""]:  # without a key, the whole cluster is the only domain
-        ids = cluster.domains(key).ids if key else np.zeros(cluster.n_nodes, dtype=np.int32)
-        names = cluster.domains(key).values if key else (ANYWHERE,)
-        for d, name in enumerate(names):
-            inside = ids == d
-            has_member_elsewhere = not inside[fixed_member_nodes].all()
-            yield {
-                "key": key,
-                "domain": name,
-                "needed": group.min_count,
-                "running": int(np.count_nonzero(inside[running_nodes])),
-                "room": 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum())),
-                "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
-            }
+    for name, inside in _domains(subject, keys):
+        has_member_elsewhere = not inside[fixed_member_nodes].all()
+        yield {
+            "key": ",".join(keys),
+            "domain": name,
+            "needed": group.min_count,
+            "running": int(np.count_nonzero(inside[running_nodes])),
+            "room": 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum())),
+            "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
+        }
+
+
+def _domains(subject: Subject, keys: Sequence[str]) -> Iterator[tuple[str, Bools]]:
+    """Yield the name and the nodes of each combination of the keys' values that some node has."""
+    if not keys:
+        yield ANYWHERE, np.ones(subject.cluster.n_nodes, dtype=np.bool_)
+        return
+    levels = [subject.cluster.domains(key) for key in keys]
+    ids = np.stack([level.ids for level in levels], axis=1)
+    combinations, of_node = np.unique(ids, axis=0, return_inverse=True)
+    for k, combination in enumerate(combinations.tolist()):
+        if min(combination) >= 0:
+            values = (level.values[d] for level, d in zip(levels, combination, strict=True))
+            yield "/".join(values), of_node.ravel() == k
 
 
 def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPods) -> tuple[Ints, list[Ints]]:

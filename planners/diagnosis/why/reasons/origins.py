@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from .....models.kubernetes.kai import KaiTopology
+from .....models.kubernetes.kueue import KueueTopology
+
 if TYPE_CHECKING:
     from .....models.imposed_rules import ImposedRule
     from .base import Reason, Subject
@@ -11,9 +14,33 @@ if TYPE_CHECKING:
 
 def origin_of(subject: Subject, reason: Reason) -> str:
     """Return the origin of a rule that is imposed, wholly or in part; empty for any other."""
+    if reason.kind == "topology":
+        return _implying_topology(subject, reason)
     imposed = subject.cluster.snapshot.imposed_rules
     rules = (rule for info in subject.representatives for rule in imposed.get(info.key, ()))
     return next((rule.origin for rule in rules if rule.kind == reason.kind and _includes(reason, rule)), "")
+
+
+def _implying_topology(subject: Subject, reason: Reason) -> str:
+    """Name the Topology by which a group's required level follows from a lower one, if there is one."""
+    snapshot = subject.cluster.snapshot
+    systems = {job.system for key in subject.keys if (job := snapshot.managed_jobs.get(key))}
+    required = {
+        constraint.key
+        for groups in (snapshot.pod_groups, snapshot.composite_pod_groups)
+        for group in groups
+        if f"{group.kind} {group.key}" == reason.object
+        for constraint in group.spec.scheduling_constraints.topology
+        if constraint.mode == "Required"
+    }
+    for item in snapshot.custom_resources:
+        if (isinstance(item, KueueTopology) and "Kueue" in systems) or (
+            isinstance(item, KaiTopology) and "KAI" in systems
+        ):
+            for labels in map(item.spec.labels_down_to, required):
+                if reason.facts["key"] in labels[:-1] and required.issuperset(labels):
+                    return f"Topology {item.name} (implied by a lower level)"
+    return ""
 
 
 def _includes(reason: Reason, rule: ImposedRule) -> bool:
