@@ -35,11 +35,14 @@ class Composite(Group):
         The children that must be scheduled: `minGroupCount`, or 1 without a gang.
     gang : bool
         Whether its policy is all or nothing.
+    is_one_job : bool
+        Whether it was translated from another system's gang, and needs all its children.
     """
 
     children: tuple[Group, ...]
     needed_groups: int
     gang: bool
+    is_one_job: bool = False
 
     def leaves(self) -> Iterator[Group]:
         """Yield the PodGroups below it, in the order in which they are tried."""
@@ -79,6 +82,17 @@ def tree_of(cluster: "Cluster", group: Group) -> Composite | None:
 def ancestors_of(cluster: "Cluster", group: Group) -> tuple[Composite, ...]:
     """Return the CompositePodGroups above a PodGroup, the root last."""
     return _above(cluster).get(group.index, ())
+
+
+def job_of(cluster: "Cluster", i: int) -> Group | None:
+    """Return the group of pod i as the user knows it: for a required part of a translated gang, the whole."""
+    group = group_of(cluster, i)
+    root = tree_of(cluster, group) if group else None
+    return root if root and all(each.is_one_job for each in root.composites_in_subtree()) else group
+
+
+def _optional_pods(group: Group) -> int:
+    return sum(max(len(leaf.members) - leaf.quorum, 0) for leaf in leaves_of(group))
 
 
 def gang_of(cluster: "Cluster", i: int) -> int | None:
@@ -134,8 +148,11 @@ class _TreeBuilder:
     def composite(self, key: str) -> Composite:
         """Return the CompositePodGroup with this key, with its subtree and the members of all its leaves."""
         children = tuple(self._children(key))
-        below = [leaf for child in children for leaf in leaves_of(child)]
         item = self._trees.composites[key]
+        is_one_job = bool(item.spec.translated_from) and groups_needed(item.spec) == len(children)
+        if is_one_job:  # it states no order, and optional pods must not take the place of required ones
+            children = tuple(sorted(children, key=_optional_pods))
+        below = [leaf for child in children for leaf in leaves_of(child)]
         index = self._next_index
         self._next_index += 1
         # A tree is tried as a whole, so it is blocked as soon as any of its leaves is.
@@ -170,6 +187,7 @@ class _TreeBuilder:
             children=children,
             needed_groups=groups_needed(item.spec),
             gang=item.spec.scheduling_policy.gang is not None,
+            is_one_job=is_one_job,
         )
 
     def _children(self, key: str) -> Iterator[Group]:

@@ -7,6 +7,7 @@ that near misses can be listed first.
 (`_nodes`). Pods (`i`, `j`) and nodes (`n`) are indices into the `Cluster`.
 """
 
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
@@ -29,6 +30,7 @@ from ..definitions.status import Code, Status
 from ..index.cluster import Cluster
 from ..index.shortfalls import Shortfall
 from ..plugins.scheduling_gates import gates_message
+from ..rules.budgets import budgets
 from ..rules.groups import Group, group_of
 from ..rules.supported import require_supported
 from ..state.state import State
@@ -387,11 +389,15 @@ def _preemption(cluster: Cluster, turn: _Turn, result: FilterResult, n: int) -> 
     if isinstance(candidate, Status):
         guard = {"guard": candidate.guard} if isinstance(candidate, Guarded) else {}
         return {"helps": False, "reasons": list(candidate.reasons), **guard}
+    tracker = turn.pdb_tracker
+    charges = Counter(b for j in candidate.victims for b in tracker.budgets_to_charge(j))
+    violated = sorted(budgets(cluster)[b].key for b, used in charges.items() if used > tracker.allowed[b])
     return {
         "helps": True,
         "victims": [
             {"pod": cluster.pods[j].key, "priority": cluster.pods[j].priority} for j in candidate.victims
         ],
         "violations": candidate.violations,
+        **({"violates": violated} if violated and candidate.violations else {}),
         "chosen": preemption.best is not None and preemption.best.node == n,
     }

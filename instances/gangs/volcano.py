@@ -10,6 +10,7 @@ This is one of the adapters that `translate` runs; `Translation` explains its me
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from ...models.kubernetes import volcano
@@ -19,6 +20,7 @@ from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.lifecycle.new_claims import claim_volume
 from ...models.lifecycle.owners import Owners, owner_key, with_spec
 from ...models.managed_jobs import ManagedJob
+from ...models.snapshot import Snapshot
 from .gang import Gang
 from .hypernodes import tier_label, with_tier_labels
 from .queued_jobs import QueuedJob
@@ -76,6 +78,22 @@ def translate(translation: Translation) -> None:
     warn_of_reservations(translation, members)
     jobs += _jobs_of_ungrouped_pods(translation, members)
     translate_queues(translation, jobs)
+
+
+def with_synced_groups(before: Snapshot, after: Snapshot) -> Snapshot:
+    """Copy the minimums of edited Jobs to their PodGroups, as Volcano's controller does."""
+    old, new = (
+        {("Job", job.key): job.spec for job in each.custom_resources if isinstance(job, volcano.VolcanoJob)}
+        for each in (before, after)
+    )
+    specs = {key: _group_of(spec) for key, spec in new.items() if old.get(key, spec) != spec}
+    items = (
+        with_spec(item, min_member=spec.min_member, min_task_member=spec.min_task_member)
+        if isinstance(item, volcano.VolcanoPodGroup) and (spec := specs.get(owner_key(item)))
+        else item
+        for item in after.custom_resources
+    )
+    return replace(after, custom_resources=tuple(items)) if specs else after
 
 
 def _jobs_of_ungrouped_pods(translation: Translation, members: dict[str, list[Pod]]) -> list[QueuedJob]:

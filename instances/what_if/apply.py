@@ -18,6 +18,7 @@ from ..gangs.gpu_shares import with_shares_for_card_sizes
 from ..gangs.hypernodes import with_tier_labels
 from ..gangs.kueue_flavors import untolerated_taints
 from ..gangs.translate import retranslated
+from ..gangs.volcano import with_synced_groups
 from ..manifests import snapshot_of
 from ..size_limits import MAX_PODS
 from .fields import patch, set_field
@@ -67,7 +68,7 @@ def apply_changes(snapshot: Snapshot, change_set: ChangeSet) -> ChangedCluster:
         isinstance(item, changes.ScaleWorkload | changes.UseProfile) for item in change_set.changes
     )
     if queues_changed or pods_or_profiles_changed or _affects_admission(snapshot, changed.snapshot):
-        changed = replace(changed, snapshot=retranslated(changed.snapshot))
+        changed = replace(changed, snapshot=retranslated(with_synced_groups(snapshot, changed.snapshot)))
         rebuilt = {
             f"PodGroup/{item.key}" for item in changed.snapshot.pod_groups if item.spec.translated_from
         }

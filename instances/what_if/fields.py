@@ -21,6 +21,7 @@ from ...models.kubernetes.field_paths import PathError
 from ...models.kubernetes.kube_version import KubeVersion
 from ...models.kubernetes.pod import Pod, PodSpec
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
+from ...models.kubernetes.volcano import VolcanoJob
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import Owners, as_pod_owner, with_replicas
 from ...models.validation import check, read, title
@@ -78,8 +79,22 @@ def set_field(changed: ChangedCluster, change: SetField) -> ChangedCluster:
 
 def patch(changed: ChangedCluster, change: Patch) -> ChangedCluster:
     """Patch an object."""
+    for item in changed.snapshot.custom_resources:
+        if isinstance(item, VolcanoJob) and change.target == f"Job/{item.key}":
+            return _patch_minimums(changed, item, change.merge)
     old = find(changed.snapshot, change.target)
     return _with_manifest(changed, old, _merged(_manifest(changed, old), change.merge))
+
+
+def _patch_minimums(changed: ChangedCluster, old: VolcanoJob, merge: Mapping[str, Any]) -> ChangedCluster:
+    """Patch a Volcano Job. Only its minimums may change, because its pods are not created again."""
+    raw, minimums = old.to_manifest(), {"min_available": True, "tasks": {"__all__": {"min_available"}}}
+    excluded: dict[str, Any] = {"spec": minimums}
+    patched = _merged(raw, merge)
+    before, after = (read(VolcanoJob, each, "").model_dump(exclude=excluded) for each in (raw, patched))
+    if before != after:
+        raise KubestowError(f"{title(old)}: only the minAvailable of a Volcano Job and its tasks can change")
+    return _with_manifest(changed, old, patched)
 
 
 def _manifest(changed: ChangedCluster, item: Any) -> Any:

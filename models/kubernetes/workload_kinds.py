@@ -346,6 +346,7 @@ WORKLOAD_KINDS: Final = (
         kind="Job",
         manages="completions",
         replaces="after-termination",
+        template_edit="rejected",
         policy_object="Volcano Job",
     ),
     WorkloadKindSpec(group="apps.kruise.io", kind="CloneSet", manages="replicas"),

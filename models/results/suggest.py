@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, Literal
 
 from ..pending import Fact, Fix, Stall, SuggestedStep
-from ..plan import Limits
+from ..plan import Eviction, Limits
 from ..plan_model import DocumentModel, PlanModel, SparseModel
 
 SuggestAnswer = Literal["placed", "suggestions", "nothing", "open"]
@@ -57,9 +57,10 @@ class Suggestions(SparseModel):
     counts candidate steps, `trials` the sets of steps tried, and `rounds` the rounds solved. `blocking` lists
     rules that together keep the subject pending, if there is a proof. If nothing helps, `cause` is the root
     cause, as in `explain`. `remedy` says what to do by hand, beyond the steps. Both put `fact` into words.
+    `violations` are the evictions against a PDB by which the subject is placed without a change.
     """
 
-    omitted_if_none = ("fact",)
+    omitted_if_none = ("fact", "violations")
 
     subject: str
     priority: int
@@ -72,6 +73,7 @@ class Suggestions(SparseModel):
     cause: str = ""
     remedy: str = ""
     fact: Fact | None = None
+    violations: tuple[Eviction, ...] | None = None
     menu: int
     trials: int
     rounds: int

@@ -12,10 +12,12 @@ from ...framework.cycle.reprieve_order import lowest_guard, protected
 from ...framework.definitions import names
 from ...framework.planning.measures.group_preferences import fitting_copies
 from ...framework.plugins.node_resources_fit import resource_demand
+from ...framework.rules.composites import job_of, leaves_of
 from ...framework.rules.eviction_budgets import budgets_covering
 from ...framework.rules.groups import group_of
 from ...models.lifecycle.daemons import belongs_to_node
 from ...models.lifecycle.node_states import role_of
+from ...models.lifecycle.owners import with_spec
 from ...models.pending import MAX_NAMES, Amount, CauseDetails, GangSize, Holder, NoPreemption, Rejection
 from .claims import device_facts
 from .facts import fact
@@ -27,7 +29,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
     from ...framework.definitions.arrays import Bools
+    from ...framework.index.podinfo import PodInfo
     from ...framework.plugins.base import FilterPlugin
+    from ...framework.rules.groups import Group
     from ...framework.state.state import State
     from ...models.pending import Fact
 
@@ -48,7 +52,8 @@ def details_of(
     details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
     if stuck := stuck_member(state, i, nodes, among):
         details = _member_details(stuck, key_of) or details
-    return details.model_copy(update={"gang": _gang_size(state, i, nodes)})
+    sizes = (_gang_size(state, i, nodes, of(state.cluster, i)) for of in (job_of, group_of))
+    return details.model_copy(update={"gang": next(filter(None, sizes), None)})
 
 
 def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDetails | None:
@@ -67,7 +72,8 @@ def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDe
     unused = nodes & ~np.isin(np.arange(len(nodes)), state.node_of[list(group.members)])
     focus = next(each for each in (shared & unused, shared, unused, nodes) if each.any())
     details = _filter_details(filters, plugin, nodes, key_of, stuck.nodes, focus)
-    return details.model_copy(update={"beside": stuck.beside})
+    ties = [fact("gang-claim", claim=tie.claims, location=tie.location)] if (tie := filters.tie) else []
+    return details.model_copy(update={"beside": stuck.beside, "facts": (*ties, *details.facts)})
 
 
 def _filter_details(
@@ -251,14 +257,26 @@ def _second_rule(
     return rejection.model_copy(update={"holders": holders})
 
 
-def _gang_size(state: State, i: int, nodes: Bools) -> GangSize | None:
+def _are_alike(one: PodInfo, other: PodInfo) -> bool:
+    """Whether two pods have the same rules, apart from their claims or their subgroups."""
+    if one.cls_ignoring_claims == other.cls_ignoring_claims:
+        return True
+    group = other.pod.spec.scheduling_group
+    return (
+        one.pod.spec.scheduling_group != group
+        and with_spec(one.pod, scheduling_group=group).spec == other.pod.spec
+    )
+
+
+def _gang_size(state: State, i: int, nodes: Bools, group: Group | None) -> GangSize | None:
     """Return the size of a gang of equal pods, if the capacity of `nodes` is what it lacks."""
-    cluster, group = state.cluster, group_of(state.cluster, i)
-    if group is None or any(
-        cluster.pods[j].cls_ignoring_claims != cluster.pods[i].cls_ignoring_claims for j in group.pending
-    ):
+    cluster = state.cluster
+    if group is None or not all(_are_alike(cluster.pods[i], cluster.pods[j]) for j in group.pending):
         return None
-    needed = group.quorum - sum(int(state.node_of[j] >= 0) for j in group.members)
+    needed = sum(
+        max(leaf.quorum - sum(int(state.node_of[j] >= 0) for j in leaf.members), 0)
+        for leaf in leaves_of(group)
+    )
     copies = np.minimum(fitting_copies(state, resource_demand(cluster, i)), len(group.members)) * nodes
     sizes = {"": int(copies.sum())}
     for key in group.topology_keys:

@@ -13,6 +13,7 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.planning.measures.group_preferences import fitting_copies
 from ...framework.plugins.node_resources_fit import resource_demand
+from ...framework.rules.composites import job_of
 from ...framework.rules.groups import group_of
 from ...models.pending import MAX_NAMES, PartialGang
 
@@ -70,7 +71,8 @@ def _attempt(
         feasible = framework.bindable(state, j)
         if not len(feasible := feasible[nodes[feasible]]):
             names = tuple(cluster.pods[v].key for v in running[:MAX_NAMES])
-            beside = PartialGang(group=group.key, members=len(running) + k, domain=domain, running=names)
+            named = group if domain else job_of(cluster, j) or group
+            beside = PartialGang(group=named.key, members=len(running) + k, domain=domain, running=names)
             return StuckMember(j, state, nodes, beside)
         state.place(j, int(feasible[0]), framework.reserve(state, j, int(feasible[0])))
     return None

@@ -15,6 +15,7 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached
+from ...framework.index.group_names import group_name
 from ...framework.index.shortfalls import format_taint
 from ...framework.rules.composites import gang_of
 from ...framework.rules.groups import TOO_FEW, group_of
@@ -27,6 +28,7 @@ from ...models.kubernetes.queueing import UNQUEUED
 from ...models.kubernetes.storage import class_of_volume
 from ...models.lifecycle.node_states import CORDONED, FARGATE, is_control_plane, role_of, role_of_mark
 from ...models.lifecycle.owners import Owners, owner_key
+from ...models.pending import MAX_NAMES
 from .facts import RootCause, fact
 from .missing import (
     missing_labels,
@@ -151,8 +153,24 @@ def _held(cluster: Cluster, i: int) -> Fact | None:
     if group is None or group.enqueued:
         return None
     if group.waiting_reason == TOO_FEW:
-        return fact("short-group", group.key, needed=group.quorum, existing=len(group.counted_members))
+        succeeded = _succeeded_members(cluster).get(group.key)
+        also = [fact("succeeded-members", *succeeded[:MAX_NAMES], count=len(succeeded))] if succeeded else []
+        existing = len(group.counted_members)
+        rule: FactRule = (
+            "shrunk-group" if existing + len(succeeded or ()) >= group.quorum and also else "short-group"
+        )
+        return fact(rule, group.key, also=also, needed=group.quorum, existing=existing)
     return fact("untried-group", group.key, reason=group.waiting_reason or "")
+
+
+@cached(Dependency.SNAPSHOT)
+def _succeeded_members(cluster: Cluster) -> dict[str, list[str]]:
+    """Return the keys of the pods that have succeeded, by the key of their group."""
+    members: dict[str, list[str]] = {}
+    for pod in cluster.snapshot.pods:
+        if pod.status.phase == "Succeeded" and (name := group_name(pod)):
+            members.setdefault(name.key, []).append(pod.key)
+    return members
 
 
 # -- rules that do not depend on other pods --

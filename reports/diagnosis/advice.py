@@ -28,14 +28,15 @@ def advice_lines(cause: PendingCause, n_pods: int) -> list[str]:
 
 
 def command_lines(fixes: Sequence[Fix | DrainFix], max_lines: int | None = None) -> list[str]:
-    """Return the commands of the first fix that has any, unless they are too long."""
-    for ordinal, fix in zip(("first", "second", "third"), fixes, strict=False):
-        lines = "\n".join(fix.kubectl).splitlines()
-        if any(not line.startswith("#") for line in lines):
-            verb = "start" if any(step.kind == REPAIR for step in fix.steps) else "apply"
-            title = f"to {verb} the {ordinal} fix:" if len(fixes) > 1 else f"to {verb} the fix:"
-            return [] if max_lines and len(lines) > max_lines else [title, *(f"  {line}" for line in lines)]
-    return []
+    """Return the commands of the best fix, unless they are too long. A worse fix never takes its place."""
+    lines = "\n".join(fixes[0].kubectl).splitlines() if fixes else []
+    if not lines or (max_lines and len(lines) > max_lines):
+        return []
+    kinds = {step.kind for step in fixes[0].steps}
+    if kinds == {ADD_NODE}:  # its comment would only repeat the fix
+        return []
+    title = f"to {'start' if REPAIR in kinds else 'apply'} the {'first fix' if fixes[1:] else 'fix'}:"
+    return [title, *(f"  {line}" for line in lines)]
 
 
 def doubt_text(fix: Fix) -> str:

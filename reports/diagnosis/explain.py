@@ -171,5 +171,6 @@ def _preemption_text(preemption: Mapping[str, Any] | None) -> str:
 def _victims_text(preemption: Mapping[str, Any]) -> str:
     names = listed((victim["pod"] for victim in preemption["victims"]), 4)
     violations = preemption["violations"]
-    suffix = f" ({count(violations, 'PDB violation')})" if violations else ""
+    budgets = f": {listed(preemption['violates'], 3)}" if "violates" in preemption else ""
+    suffix = f" ({count(violations, 'PDB violation')}{budgets})" if violations else ""
     return f"{names} would be evicted{suffix}"

@@ -35,7 +35,7 @@ _COMMANDS: Final = {
     **dict.fromkeys(("quota", "nodes", "pinned", "size", "constraint"), _SUGGEST),
 }
 """The command to suggest for each kind of cause. Other kinds get `explain`."""
-_HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group")
+_HOLDS_WITH_STEPS: Final[tuple[FactRule, ...]] = ("no-flavor", "short-group", "shrunk-group")
 """The rules that keep pods from being tried, and that a step of `suggest` can change."""
 
 

@@ -47,6 +47,8 @@ _BEFORE_ANY_NODE: Final[_Words] = {
         "pod group {objects} is not tried: it needs {needed} pods, and has {existing}",
         "create the other members",
     ),
+    "shrunk-group": ("pod group {objects} is not tried: it needs {needed} pods, and has {existing} left", ""),
+    "succeeded-members": ("{objects} {are} in phase Succeeded and no longer counted", ""),
     "untried-group": (
         "pod group {objects} is not tried: {reason}",
         "create the group and all the members that it needs",
@@ -316,6 +318,7 @@ _OTHER_PODS: Final[_Words] = {
     ),
     "reserved": ("the nodes that fit are reserved for nominated pods: {objects}", ""),
     "gang": ("each member fits alone, but the pod group does not fit as a whole", ""),
+    "gang-claim": ("the shared ResourceClaim {claim} ties its users to one place, here {location}", ""),
     "unused": ("this plan leaves enough free capacity unused", ""),
     "order": ("can fit, but not in kube-scheduler's order", ""),
     "extra-right": ("can fit by a preemption, but kube-scheduler does not {right}", ""),

@@ -98,6 +98,10 @@ def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[Rende
         f" (priority {answer.priority})",
     )
     lines: list[RenderableType] = [title]
+    if answer.violations:
+        victims = (f"{each.pod} (PDB {', '.join(each.violates)})" for each in answer.violations)
+        lines.append(Text(f"It evicts {listed(victims, 4)}."))
+        lines.append(Text("For changes that violate no PDB, add --max-violations 0."))
     if answer.cause:
         lines.append(Text(f"Why such pods stay pending: {answer.cause}"))
     if answer.blocking and not answer.suggestions:
@@ -112,6 +116,8 @@ def _answer_report(document: SuggestDocument, answer: Suggestions) -> list[Rende
 
 def _verdict(answer: Suggestions) -> str:
     match answer.answer:
+        case "placed" if answer.violations:
+            return "runs in an optimal plan, but that plan violates a PDB"
         case "placed":
             return "runs in an optimal plan without any change"
         case "suggestions":

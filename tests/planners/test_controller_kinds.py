@@ -617,7 +617,7 @@ def test_drain_is_conditional_if_a_missing_replica_opens_the_pdb(kind, expand):
     if snapshot.expanded:  # the missing replica runs first
         assert (result.to_dict()["verdict"], result.conditions) == ("possible", ())
         return
-    cause = "more pods of PDB shop/keep may become ready"
+    cause = "more pods may become ready, so that PDB shop/keep allows evictions"
     assert [item.cause for item in result.conditions] == [cause]
     assert result.to_dict()["conditions"] == [{"cause": cause, "pods": ["shop/web-0"]}]
     assert f"conditional: {cause}" in " ".join(str(result).split())

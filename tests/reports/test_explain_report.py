@@ -53,10 +53,10 @@ queue)
 
 Rejected nodes, nearest miss first
   nodes   why not                                   preemption
-  ─────────────────────────────────────────────────────────────────────────────────────────────────────────
+  ────────────────────────────────────────────────────────────────────────────────────────────────────────────────────
   m       NodeResourcesFit: Insufficient cpu        default/c, default/d would be evicted <- chosen
             2 cpu requested, 0 of 2 free: 2 short
-  n       NodeResourcesFit: Insufficient cpu        default/a, default/b would be evicted (1 PDB violation)
+  n       NodeResourcesFit: Insufficient cpu        default/a, default/b would be evicted (1 PDB violation: default/k)
             2 cpu requested, 0 of 2 free: 2 short
 """
 

@@ -7,8 +7,11 @@ from typing import TYPE_CHECKING, NamedTuple
 from ....models.kubernetes.coscheduling import CoschedulingPodGroup
 from ....models.kubernetes.kai import KaiPodGroup
 from ....models.kubernetes.volcano import VolcanoJob, VolcanoPodGroup
+from ....models.lifecycle.owners import with_spec
 
 if TYPE_CHECKING:
+    from collections.abc import Iterator
+
     from ....models.kubernetes.meta import KubeObject
     from ....models.snapshot import Snapshot
 
@@ -32,3 +35,30 @@ def size_field(snapshot: Snapshot, key: str) -> SizeField | None:
             job = jobs.get(f"{item.namespace}/{owner.name}") if owner and owner.kind == "Job" else None
     # A Volcano Job's controller overwrites its PodGroup.
     return SizeField(job, "minAvailable", job.spec.min_available) if job and job.spec.min_available else field
+
+
+def volcano_job(snapshot: Snapshot, key: str) -> VolcanoJob | None:
+    """Return the Volcano Job with a key, if there is one."""
+    return next((j for j in snapshot.custom_resources if isinstance(j, VolcanoJob) and j.key == key), None)
+
+
+def smaller_jobs(job: VolcanoJob) -> Iterator[tuple[VolcanoJob, str]]:
+    """Yield a Job with ever lower minimums, and each change in words.
+
+    Volcano ignores all task minimums if they add up to more than the Job's (`CheckTaskReady` in job_info.go),
+    so the largest is lowered too, down to one pod.
+    """
+    tasks = list(job.spec.tasks)
+    minimums = [task.replicas if task.min_available is None else task.min_available for task in tasks]
+    total = job.spec.min_available or sum(minimums)
+    are_enforced, lowered = sum(minimums) <= total, dict[int, str]()
+    for count in range(total - 1, 0, -1):
+        if are_enforced and sum(minimums) > count and max(minimums) > 1:
+            k = minimums.index(max(minimums))
+            minimums[k] -= 1
+            tasks[k] = tasks[k].model_copy(update={"min_available": minimums[k]})
+            lowered[k] = f", with {minimums[k]} for task {tasks[k].name or f'default{k}'}"
+        text = f"minAvailable {count} instead of {total}{''.join(lowered.values())}"
+        if are_enforced and sum(minimums) > count:
+            text += ", so that Volcano ignores the task minimums"
+        yield with_spec(job, min_available=count, tasks=tuple(tasks)), text

@@ -12,8 +12,9 @@ from typing import TYPE_CHECKING, Any, Final
 from ....framework.rules.groups import groups
 from ....models.inputs import step_costs
 from ....models.kubernetes.kueue import KueueTopology
+from ....models.lifecycle.owners import owner_key
 from ..edits import TOPOLOGY, at, dropping, in_turn, on_group, on_pods, set_to
-from .gang_fields import size_field
+from .gang_fields import size_field, smaller_jobs, volcano_job
 from .step import Step
 
 if TYPE_CHECKING:
@@ -30,8 +31,11 @@ _LOCATION: Final = re.compile(r"topology|(zone|region|block|rack|row|spine|leaf|
 
 def group_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps of the groups whose rules apply to the subject."""
+    of_job = list(_volcano_job_steps(inputs))
+    yield from of_job
     for group in inputs.subject.groups:
-        yield from _min_count_steps(inputs, group)
+        if not of_job:
+            yield from _min_count_steps(inputs, group)
         for key in group.topology_keys:
             yield from _topology_steps(inputs, group, key)
 
@@ -42,6 +46,26 @@ def _affects_only_subject(inputs: StepInputs, group: Group) -> bool:
 
 
 # -- minCount --
+
+
+def _volcano_job_steps(inputs: StepInputs) -> Iterator[Step]:
+    """Yield the steps of a Job with several tasks. They edit the Job, which is then translated again."""
+    subject = inputs.subject
+    kind, key = owner_key(subject.infos[0].pod)
+    job = volcano_job(inputs.snapshot, key) if kind == "Job" and subject.groups else None
+    if job is None or len(job.spec.tasks) <= 1 or any(task.partition_policy for task in job.spec.tasks):
+        return
+    for level, (smaller, text) in enumerate(smaller_jobs(job), start=1):
+        yield Step(
+            kind=step_costs.MIN_COUNT,
+            object=f"Job {key}",
+            text=text,
+            units=level,
+            series=f"{step_costs.MIN_COUNT} {key}",
+            level=level,
+            subject_only=subject.whole and not (subject.group and subject.group.parent),
+            lift=at("custom_resources", at("spec", set_to(smaller.spec), kind=kind, key=key)),
+        )
 
 
 def _min_count_steps(inputs: StepInputs, group: Group) -> Iterator[Step]:

@@ -27,11 +27,12 @@ from ....models.inputs.changes import (
 )
 from ....models.kubernetes.annotations import NEEDS_ADMISSION
 from ....models.kubernetes.controllers import Deployment, Job
-from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS
+from ....models.kubernetes.volcano import TASK, VolcanoJob
+from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
 from ....models.lifecycle.node_states import faults_of, is_down
 from ....models.lifecycle.owners import is_made_up
 from .change_sets import difference
-from .gang_fields import size_field
+from .gang_fields import size_field, volcano_job
 from .templates import (
     CONTAINERS,
     Owner,
@@ -172,10 +173,24 @@ def _patch_lines(snapshot: Snapshot, target: str, merge: Mapping[str, Any]) -> I
         yield from _patch(f"{kind.lower()}s.{_name(version)}.{group} {_name(key)}", merge)
     elif kind in ("PodGroup", "CompositePodGroup", "Workload"):
         yield from _group_lines(snapshot, kind, key, merge)
+    elif kind == "Job" and (job := volcano_job(snapshot, key)):
+        yield from _volcano_job_lines(job, merge["spec"])
     elif kind == "ResourceClaim":
         yield from _patch(f"resourceclaim {_name_arguments(target)} --subresource=status", merge)
     else:
         yield from _patch(f"{kind.lower()} {_name_arguments(target)}", merge)
+
+
+def _volcano_job_lines(job: VolcanoJob, spec: Mapping[str, Any]) -> Iterator[str]:
+    """Patch the minimums of a Job and its tasks. A merge patch of the tasks would erase their templates."""
+    if parent := job.metadata.controller:
+        yield f"# also change {_escape(f'{parent.kind}/{parent.name}')}, which manages this object"
+    values = {"/spec/minAvailable": spec["minAvailable"]}
+    for k, task in enumerate(spec.get("tasks", ())):
+        if task.get("minAvailable") != job.spec.tasks[k].min_available:
+            values[f"/spec/tasks/{k}/minAvailable"] = task["minAvailable"]
+    operations = [{"op": "add", "path": path, "value": value} for path, value in values.items()]
+    yield from _patch(f"jobs.batch.volcano.sh {_name_arguments(f'Job/{job.key}')}", operations, "json")
 
 
 def _group_lines(snapshot: Snapshot, kind: str, key: str, merge: Mapping[str, Any]) -> Iterator[str]:
@@ -343,7 +358,12 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
             yield from _workload_lines(owner.workload, pod, of_template, requests)
     elif controller:
         workload = _escape(f"{controller.kind}/{controller.name}")
-        comment = " ".join([f"# change the pod template of {workload}:", *requests])
+        start = f"# change the pod template of {workload}:"
+        if KindTable(snapshot.custom_resources).controller_row(pod).template_edit == "rejected":
+            start = f"# {workload} has immutable pod templates: delete it, and create it again with:"
+        if task := pod.metadata.labels.get(TASK):
+            start += f" in task {_escape(task)},"
+        comment = " ".join([start, *requests])
         yield from _with_patch(comment, {"spec": patch}) if patch else [comment]
     else:
         removal_of_derived_terms = difference(stored_spec, without_derived_terms(stored_spec))

@@ -20,7 +20,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
 from ....framework.build import build_cluster
-from ....framework.rules.groups import group_of
+from ....framework.rules.composites import job_of, leaves_of
 from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
 from ....models.errors import KubestowError
@@ -61,6 +61,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
     from ....models.fix_ranking import Rank
+    from ....models.plan import Eviction
     from ....models.progress import ProgressListener
     from ....models.results.suggest import SuggestAnswer
     from ....models.snapshot import Snapshot
@@ -204,9 +205,9 @@ def subjects_of(
     if names is not None:
         for name in names:
             subject = find_subject(cluster, name)
-            group = subject.group
+            group = subject.group and job_of(cluster, subject.pods[0])
             # A change to one member cannot start a gang that needs several more.
-            if group and group.quorum > 1 + len(group.running):
+            if group and sum(leaf.quorum for leaf in leaves_of(group)) > 1 + len(group.running):
                 members = group_subject(cluster, group)
                 subject = members if members.keys.isdisjoint(placed) else subject
             yield subject, ()
@@ -214,7 +215,7 @@ def subjects_of(
     equivalent_pods: dict[object, list[str]] = {}
     for unscheduled in before.plan.unschedulable:
         i = cluster.pod_index[unscheduled.pod]
-        group = group_of(cluster, i)
+        group = job_of(cluster, i)
         # A group of which no member is placed is one subject. Other pods are merged by class.
         is_group_unplaced = group is not None and placed.keys().isdisjoint(
             cluster.pods[j].key for j in group.members
@@ -222,7 +223,7 @@ def subjects_of(
         key = ("group", group.key) if is_group_unplaced and group else cluster.pods[i].cls
         equivalent_pods.setdefault(key, []).append(unscheduled.pod)
     for group_or_class, pods in equivalent_pods.items():
-        group = group_of(cluster, cluster.pod_index[pods[0]])
+        group = job_of(cluster, cluster.pod_index[pods[0]])
         if isinstance(group_or_class, tuple) and group is not None:
             yield group_subject(cluster, group), ()
         else:
@@ -375,10 +376,17 @@ class SuggestQuestion:
             suggestions=suggestions,
             blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
             fact=cause.fact if cause else None,
+            violations=(self._violations() or None) if is_placed else None,
             menu=len(self.menu.steps) if self.menu else 0,
             trials=self.results.n_tried,
             rounds=self.n_rounds,
         )
+
+    def _violations(self) -> tuple[Eviction, ...]:
+        """Return the evictions for the subject that violate a PDB in the best plan of the unchanged round."""
+        plan, keys = self.before.plan, self.subject.keys
+        awaited = {key for item in plan.nominations if item.pod in keys for key in item.victims}
+        return tuple(e for e in plan.evictions if e.violates and (e.preemptor in keys or e.pod in awaited))
 
     def suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
         """Convert a successful trial into a suggestion of the answer."""

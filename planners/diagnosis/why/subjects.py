@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.rules.composites import composites
+from ....framework.rules.composites import Composite, composites
 from ....framework.rules.groups import group_of, groups
 from ....framework.runs.explain import find_pod
 from ....framework.runs.pod_names import full_name
@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from ....framework.index.cluster import Cluster
-    from ....framework.rules.composites import Composite
     from ....framework.rules.groups import Group
     from ...causes.facts import RootCause
 
@@ -72,6 +71,8 @@ def group_subject(cluster: Cluster, group: Group) -> Subject:
     KubestowError
         If it has none.
     """
+    if isinstance(group, Composite):
+        return _composite_subject(cluster, group)
     pending = _pending_members(cluster, f"PodGroup {group.key}", group.members)
     return Subject(cluster, f"PodGroup {group.key}", pending, group, whole=True)
 

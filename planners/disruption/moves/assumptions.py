@@ -12,16 +12,18 @@ from ....framework.rules.eviction_budgets import budgets_covering, possible_gain
 from ....framework.rules.protection import protected_nodes
 from ....models.ecosystem.rules import is_declared_harmless
 from ....models.kubernetes.annotations import SAFE_TO_EVICT
+from ....models.kubernetes.budgets import is_healthy
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.lifecycle.operator_budgets import budget_opening_controller
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.unreplaced import unready_predecessors
+from ....models.pending import first_names
 from ....models.plan_model import VerdictCondition
 from ...assumptions import assumption_about, of_new_pods, template_conditions, workloads_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 
     from ....framework.index.cluster import Cluster
     from ....framework.planning.moves.moving import MoveCluster
@@ -177,6 +179,7 @@ def drain_conditions(
     of_unmovable = template_conditions(snapshot, kept_by_template) if kept_by_template else ()
     by_operator = {each.budget: operator_condition(each) for each in obstacles if each.operator}
     extra = _disruptions_once_ready(task)
+    unready = _unready_pods(snapshot, extra)
 
     def conditions(obstacle: Obstacle) -> list[VerdictCondition]:
         if obstacle.budget in by_operator:
@@ -184,7 +187,11 @@ def drain_conditions(
         if obstacle.kind == "unmovable":
             return [item for item in of_unmovable if set(obstacle.pods) <= set(item.pods)]
         of_budgets = [
-            VerdictCondition(cause=f"more pods of PDB {key} may become ready", pods=obstacle.pods)
+            VerdictCondition(
+                cause=f"{first_names(unready.get(key) or ['more pods'])} may become ready, "
+                f"so that PDB {key} allows evictions",
+                pods=obstacle.pods,
+            )
             for key in _budgets_that_may_lift(obstacle, extra)
         ]
         return of_budgets if obstacle.kind == "budget" else [*of_budgets, *of_moves]
@@ -220,6 +227,21 @@ def _opening_conditions(snapshot: Snapshot, task: DrainTask) -> Iterator[Verdict
             cause = f"the drain hangs until an operator opens its PDB{detail}"
             pods_by_cause.setdefault(cause, []).append(pod.key)
     yield from (VerdictCondition(cause=cause, pods=tuple(keys)) for cause, keys in pods_by_cause.items())
+
+
+def _unready_pods(snapshot: Snapshot, keys: Container[str]) -> dict[str, tuple[str, ...]]:
+    """Return the pods that may still become ready, for each of some PDBs."""
+    return {
+        budget.key: tuple(
+            pod.key
+            for pod in snapshot.pods
+            if pod.namespace == budget.namespace
+            and selector.matches(pod.metadata.labels)
+            and not (pod.is_terminal or pod.is_terminating or is_healthy(pod, {}, snapshot.now))
+        )
+        for budget in snapshot.pod_disruption_budgets
+        if budget.key in keys and (selector := budget.spec.selector) is not None
+    }
 
 
 def _disruptions_once_ready(task: DrainTask) -> dict[str, int]:

@@ -359,6 +359,7 @@ def test_explanation_lists_victims_per_node():
             "helps": True,
             "victims": [{"pod": "default/b", "priority": 5}, {"pod": "default/a", "priority": 0}],
             "violations": 1,
+            "violates": ["default/k"],
             "chosen": False,
         },
         "m": {
