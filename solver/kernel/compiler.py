@@ -23,9 +23,6 @@ import numpy as np
 
 from ...framework.loops.active import INTERPRETED, Loops, install
 from ...models.progress import BACKGROUND_WORK
-from ..schedules.conflicts import explore
-from ..schedules.insertion import reinsert
-from ..schedules.pricing import cheapest_starts
 from ..work import is_metering
 from . import (
     assignment,
@@ -53,6 +50,9 @@ from . import (
     supporters,
     victims,
 )
+from .schedule_conflicts import explore
+from .schedule_insertion import reinsert
+from .schedule_pricing import cheapest_starts
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from .. import work
-from . import insertion
-from .insertion import END_STEP, FIRST_STEP, MAX_STEP, NEVER, START
+from ..kernel import schedule_insertion as insertion
+from ..kernel.schedule_insertion import END_STEP, FIRST_STEP, MAX_STEP, NEVER, START
 from .problem import Schedule
 
 if TYPE_CHECKING:

@@ -1,4 +1,4 @@
-"""A lower bound on the total wait of a few dozen jobs, by branch and bound on the pools (`conflicts`).
+"""A lower bound on the total wait of a few dozen jobs, by branch and bound on the pools.
 
 It bounds the last job, the last two, and so on, since each bound prunes the search for the next. Each pass
 raises these bounds in steps, for as long as a search ends within the pass's effort.
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from .. import work
-from .conflicts import ARRIVAL, DEPTH, LATER_WAIT, LIMIT, TIME, WAYS, explore
+from ..kernel.schedule_conflicts import ARRIVAL, DEPTH, LATER_WAIT, LIMIT, TIME, WAYS, explore
 
 if TYPE_CHECKING:
     from collections.abc import Callable

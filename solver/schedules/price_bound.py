@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from .. import work
-from .pricing import cheapest_starts
+from ..kernel.schedule_pricing import cheapest_starts
 
 if TYPE_CHECKING:
     from collections.abc import Callable

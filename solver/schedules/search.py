@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..deadline import Deadline
 from ..kernel.compiler import load_loop
+from ..kernel.schedule_conflicts import MAX_JOBS, explore
+from ..kernel.schedule_insertion import reinsert
+from ..kernel.schedule_pricing import cheapest_starts
 from ..work import metering
 from .annealing import Annealing
 from .conflict_bound import ConflictBound
-from .conflicts import MAX_JOBS, explore
-from .insertion import reinsert
 from .interval_model import IntervalModel
 from .pools import pools_of
 from .price_bound import price_bound
-from .pricing import cheapest_starts
 
 if TYPE_CHECKING:
     from ..options import SolveOptions

@@ -12,7 +12,7 @@ from support.runners.simulation import Run, bundled
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.index.podinfo import PodInfo
-from kubestow.planners.comparison import simulate
+from kubestow.planners.comparison import round_planner
 from kubestow.planners.comparison.simulate import OptimalScheduler
 from kubestow.planners.diagnosis.why.reasons import lifted, reasons_of
 from kubestow.planners.diagnosis.why.subjects import find_subject
@@ -85,7 +85,8 @@ def test_derived_cluster_equals_fresh_in_each_simulation_round(name, monkeypatch
         assert np.array_equal(last.allocatable, fresh.allocatable)
         return solve_round(snapshot, options)
 
-    monkeypatch.setattr(simulate, "solve_round", solve)
+    monkeypatch.setattr(round_planner, "solve_round", solve)
+    monkeypatch.setattr(round_planner.RoundPlanner, "_live_round", lambda *_: None)
     Run(bundled(name), OptimalScheduler)
     assert rounds > 1
 

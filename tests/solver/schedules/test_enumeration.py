@@ -6,13 +6,13 @@ from support.oracle.schedules import least_total_wait
 
 from kubestow.solver.deadline import NEVER, Deadline
 from kubestow.solver.kernel.compiler import load_loop
+from kubestow.solver.kernel.schedule_conflicts import explore
+from kubestow.solver.kernel.schedule_pricing import cheapest_starts
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.schedules.conflict_bound import ConflictBound
-from kubestow.solver.schedules.conflicts import explore
 from kubestow.solver.schedules.interval_model import IntervalModel
 from kubestow.solver.schedules.pools import pools_of
 from kubestow.solver.schedules.price_bound import price_bound
-from kubestow.solver.schedules.pricing import cheapest_starts
 from kubestow.solver.schedules.problem import JobProblem
 from kubestow.solver.schedules.search import best_schedule
 from kubestow.solver.work import metering

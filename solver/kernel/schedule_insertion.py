@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
-    from ..kernel.tables import IntMatrix
+    from .tables import IntMatrix
 
 NEVER: Final = 2**61
 # The columns of `jobs`.

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
-    from ..kernel.tables import IntMatrix
+    from .tables import IntMatrix
 
 MAX_JOBS: Final = 62
 # The columns of `jobs`. `LATER_WAIT` bounds the total wait of a job and all later ones.

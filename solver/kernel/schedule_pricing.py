@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Ints
-    from ..kernel.tables import FloatMatrix, IntMatrix
+    from .tables import FloatMatrix, IntMatrix
 
 
 def cheapest_starts(
