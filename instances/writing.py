@@ -1,5 +1,6 @@
 """Write a snapshot as JSON manifests."""
 
+from dataclasses import fields
 from typing import Any
 
 import orjson
@@ -11,7 +12,7 @@ from ..models.snapshot import Snapshot
 
 def snapshot_json(snapshot: Snapshot) -> bytes:
     """Return a List of the fields that affect scheduling, which reads back as the same round."""
-    groups = (value for value in vars(snapshot).values() if isinstance(value, tuple))
+    groups = (value for f in fields(snapshot) if isinstance(value := getattr(snapshot, f.name), tuple))
     objects = [item for group in groups for item in group if isinstance(item, KubeObject)]
     items: list[dict[str, Any]] = [item.to_manifest() for item in objects]
     items += configuration_manifests(snapshot)

@@ -8,6 +8,7 @@ import pytest
 from support.generators.job_traces import node, random_trace, template, trace
 
 import kubestow as ks
+from kubestow.instances.writing import snapshot_json
 from kubestow.models.inputs.scenario import SECOND, TimedJob
 from kubestow.models.snapshot import Snapshot
 from kubestow.planners.comparison import round_planner
@@ -97,6 +98,7 @@ def test_views_and_snapshots_outlive_their_rounds():
         return nodes, [pod.key for pod in view.queue], [(pod.key, pod.group) for pod in view.pending]
 
     def policy(snapshot):
+        assert snapshot_json(snapshot) == snapshot_json(replace(snapshot))
         live, unread, own = (ks.RoundView(each) for each in (snapshot, snapshot, replace(snapshot)))
         for view in (live, unread, own):
             for job in view.jobs:
