@@ -73,7 +73,7 @@ def _stamps(scheduler: ExternalScheduler) -> dict[str, tuple[int, int]]:
     return stamps
 
 
-class FoundOutputs(BaseModel):
+class KnownOutputs(BaseModel):
     """What the runs in a study's folder have revealed.
 
     Attributes
@@ -88,7 +88,7 @@ class FoundOutputs(BaseModel):
     digests: dict[str, str] = {}
 
     @classmethod
-    def read(cls, folder: str | Path | None) -> FoundOutputs:
+    def read(cls, folder: str | Path | None) -> KnownOutputs:
         """Read a folder's record, which may be missing; raise InputError if it is damaged."""
         if folder is None or not (file := Path(folder, _FILE)).is_file():
             return cls()
@@ -105,10 +105,10 @@ class FoundOutputs(BaseModel):
 
 def record_outputs(folder: Path, scheduler: ExternalScheduler, outputs: Collection[str]) -> None:
     """Store outputs in a study's folder, so that they do not make it repeat the scheduler's runs."""
-    found = FoundOutputs.read(folder)
-    known = found.paths.get(scheduler.name, [])
+    record = KnownOutputs.read(folder)
+    known = record.paths.get(scheduler.name, [])
     if not set(outputs) <= set(known):
-        digest = found.code_of(scheduler)[1]
-        paths = found.paths[scheduler.name] = sorted({*known, *outputs})
-        found.digests[without_outputs(scheduler, paths).digest()] = digest
-        write_file(folder / _FILE, found.model_dump_json(indent=2).encode())
+        digest = record.code_of(scheduler)[1]
+        paths = record.paths[scheduler.name] = sorted({*known, *outputs})
+        record.digests[without_outputs(scheduler, paths).digest()] = digest
+        write_file(folder / _FILE, record.model_dump_json(indent=2).encode())

@@ -23,7 +23,7 @@ from ..models.extensions import ACTIVE
 from ..models.inputs.changes import ChangeSet, UseProfile
 from .external import ExternalScheduler
 from .origins import Instance, digest_of, existing_path
-from .outputs import FoundOutputs, without_outputs
+from .outputs import KnownOutputs, without_outputs
 from .scenario_runs import ScenarioOrigin, check_schedulers
 from .served_names import served_names
 from .sources import instances_of
@@ -161,7 +161,7 @@ def plan_of(
         _load_variant(variant, file, f"variants[{number}]") for number, variant in enumerate(study.variants)
     ]
     supplied = supplied or Supplied()
-    code, outputs = UserCode(file, supplied.functions), FoundOutputs.read(into)
+    code, outputs = UserCode(file, supplied.functions), KnownOutputs.read(into)
     schedulers: list[str | External] = []
     for number, each in enumerate(study.schedulers):
         try:
@@ -209,7 +209,7 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
     return context
 
 
-def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied, outputs: FoundOutputs) -> External:
+def _external(settings: OwnScheduler, code: UserCode, supplied: Supplied, outputs: KnownOutputs) -> External:
     if ready := supplied.schedulers.get(settings.name):
         scheduler, digest = outputs.code_of(ready.with_code())
         return External(settings, scheduler, digest + digest_of_object(ready))
