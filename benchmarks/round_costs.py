@@ -37,9 +37,9 @@ ROUND_COSTS = register(
         name="round-costs",
         title="The cost of simulated rounds",
         description="""
-The jobs of [long queues](#a-simulated-trace-with-long-queues) arrive at a load of 0.6, at which gangs already
-wait under greedy. `shortest-first` is a Python policy on the public interface. A round's cost grows with the
-queue, so an overloaded trace has larger factors.""",
+The jobs of [long queues](#a-simulated-trace-with-long-queues) arrive at a load of 0.6, at which they queue on
+the smaller clusters. `shortest-first` is a Python policy on the public interface. A round's cost grows with
+the queue and with its choices, so [a contested trace](#optimal-rounds-over-time) can have larger factors.""",
         cases=tuple({"nodes": nodes, "jobs": 20_000} for nodes in (16, 128, 1000)),
         quick_cases=({"nodes": 8, "jobs": 10},),
         measure=measure_costs,
