@@ -23,6 +23,7 @@ def benchmarks(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.timeout(1800)  # it runs over fifty benchmarks
 def test_small_case_of_every_benchmark_runs(benchmarks):
     specs = benchmarks.load_all()
     page = importlib.import_module("benchmarks.page")
