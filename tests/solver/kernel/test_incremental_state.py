@@ -28,8 +28,8 @@ from kubestow.solver.kernel.search_state import (
     TARGET_CARDS,
     TARGET_NODE,
 )
-from kubestow.solver.local.search import LocalSearch
-from kubestow.solver.local.state import Items, build_state, copy_state, usable_nodes
+from kubestow.solver.local.search import LocalSearch, empty_state
+from kubestow.solver.local.state import copy_state
 from kubestow.solver.work import metering
 
 # Limits on the effort of one task, which keep plain Python fast.
@@ -57,11 +57,6 @@ def few_pods_on_many_nodes(seed):
     apart = pod("apart").label(app="a").anti("hostname").req(cpu="2").times(N_APART)
     spread = pod("spread").label(app="s").spread("zone").req(cpu="1").times(4)
     return cluster(*nodes, apart, spread)
-
-
-def empty_state(model):
-    counters = [*model.counters, *model.gangs.counters]
-    return build_state(model, Items.of(model), usable_nodes(model), counters, search.run_task)
 
 
 def linked_items(state, head):
@@ -151,7 +146,7 @@ def run_random_tasks(kernel, state, random):
 @pytest.mark.parametrize("seed", range(few_or_all(2, 60)))
 def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
     model = model_of(make(seed))
-    empty = empty_state(model)
+    empty = empty_state(model, search.run_task)
     kernel = checking_kernel(empty)
     local = search_every_tier(model, kernel, seed)
 
@@ -165,7 +160,7 @@ def test_the_state_after_each_task_equals_a_rebuilt_one(make, seed):
 @pytest.mark.parametrize("seed", range(few_or_all(3, 100)))
 def test_a_counter_with_colliding_domains_counts_as_a_list_does(seed):
     """Put the pods `apart` on random nodes and take them off again, in the counter of their anti-affinity."""
-    random, state = Random(seed), empty_state(model_of(few_pods_on_many_nodes(seed)))
+    random, state = Random(seed), empty_state(model_of(few_pods_on_many_nodes(seed)), search.run_task)
     n_cells = state.counters[:, CELL_MASK] + 1
     [counter] = np.flatnonzero(n_cells < state.counters[:, DOMAINS])
     domain_of_node, mask = state.domain[state.counters[counter, KEY]], state.counters[counter, CELL_MASK]

@@ -6,6 +6,7 @@ whether a rule is relaxed.
 
 import random
 from itertools import product
+from types import SimpleNamespace
 
 import pytest
 from support.builders import core, devices
@@ -15,6 +16,7 @@ from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
+from kubestow.models.fix_ranking import LOSSES, rank_of
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -159,16 +161,18 @@ KINDS_BY_FAMILY = {
 }
 
 
+def concession_and_cost(edits):
+    rank = rank_of([SimpleNamespace(kind=k, cost=DEFAULT_COSTS[k], loss=LOSSES.get(k)) for k, _ in edits])
+    return rank.concession, rank.cost
+
+
 def cheapest_cost(family, seed, kinds):
-    """Return the cost of the cheapest edits after which kube-scheduler places `web`; None if none do."""
+    """Return the lowest cost among the edits that place `web` and give up least; None if none place it."""
     rules = []
     family(seed, lambda *rule: bool(rules.append(rule)))
     choices = [[(), (rule,)] for rule in rules if rule[0] in kinds]
-    sets = sorted(
-        (sum(DEFAULT_COSTS[kind] for kind, _ in edits), edits)
-        for edits in (sum(c, ()) for c in product(*choices))
-    )
-    for cost, edits in sets:
+    sets = sorted((concession_and_cost(edits), edits) for edits in (sum(c, ()) for c in product(*choices)))
+    for (_, cost), edits in sets:
         if ks.greedy(family(seed, lambda *rule, edits=edits: rule in edits)).placed:
             return cost
     return None
@@ -202,10 +206,11 @@ def test_families_cover_every_kind_of_step():
     assert set().union(*KINDS_BY_FAMILY.values()) == DEFAULT_COSTS.keys()
 
 
-# With seed 147 of `pod_rules`, a toleration undoes the effect of nodeTaintsPolicy.
+# With seed 147 of `pod_rules`, a toleration undoes the effect of nodeTaintsPolicy. With seed 42, the
+# cheapest edits drop a rule, and dearer ones do not.
 @pytest.mark.slow
 @pytest.mark.parametrize("family", KINDS_BY_FAMILY)
-@pytest.mark.parametrize("seed", sorted({*seeds(30, 300), 147}))
+@pytest.mark.parametrize("seed", sorted({*seeds(30, 300), 42, 147}))
 def test_cheapest_suggestion_matches_brute_force_on_manifests(family, seed):
     kinds = random.Random(seed).sample(KINDS_BY_FAMILY[family], 7 if family is pod_rules else 2)
     costs = StepCosts(costs={kind: DEFAULT_COSTS[kind] for kind in kinds}, max_skew=1)
