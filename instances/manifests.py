@@ -189,6 +189,7 @@ def _assemble(
         ignored=dict(objects.ignored),
         name_patterns=objects.name_patterns,
         pod_warnings=objects.pod_warnings.by_pod(),
+        autoscalers=objects.unread.autoscalers,
         autoscaler_minimums={" ".join(each.target): each.replicas for each in objects.unread.minimums},
         lists_runtime_classes=was_listed(objects, "RuntimeClass"),
         ignored_pod_owners=frozenset(objects.unread.pod_owners),

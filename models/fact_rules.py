@@ -121,6 +121,8 @@ FactRule = Literal[
     "claim-elsewhere",
     "tainted-device",
     "idle-claim",
+    "shareable-claim",
+    "used-claim",
     "no-slices",
     "broken-pool",
     "may-evict",

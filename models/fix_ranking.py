@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 OPTION: Final = "option"
 REPLICAS: Final = "replicas"
 DUPLICATE_BUDGET: Final = "duplicateBudget"
+BUDGET_SELECTOR: Final = "budgetSelector"
 BUDGET_DROPPED: Final = "budgetDropped"
 
 
@@ -39,6 +40,7 @@ _KEEPING: Final = frozenset(
         step_costs.NODE_TAINTS_POLICY,
         REPLICAS,
         DUPLICATE_BUDGET,
+        BUDGET_SELECTOR,
     }
 )
 LOSSES: Final = {

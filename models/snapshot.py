@@ -32,6 +32,7 @@ from .kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from .kubernetes.meta import KubeObject
 from .kubernetes.node import Node
 from .kubernetes.pod import Pod, PodTemplateSpec
+from .kubernetes.pod_creators import PodCreator
 from .kubernetes.policy import PodDisruptionBudget
 from .kubernetes.resource_api import (
     DeviceClass,
@@ -100,6 +101,8 @@ class Snapshot:
         Whether an API server listed the RuntimeClasses, even if it had none.
     autoscaler_minimums : mapping
         By `Kind namespace/name`, the fewest replicas to which an autoscaler may scale a workload.
+    autoscalers : mapping
+        By the same keys, the HorizontalPodAutoscaler or KEDA ScaledObject that sets a workload's replicas.
     notes : tuple of str
         Warnings about the input, such as unknown fields.
     unmodelled : tuple of str
@@ -144,6 +147,7 @@ class Snapshot:
     ignored_pod_owners: frozenset[str] = field(default=frozenset(), compare=False)
     pod_warnings: Mapping[str, tuple[str, ...]] = field(default_factory=dict, compare=False)
     lists_runtime_classes: bool = field(default=False, compare=False, kw_only=True)
+    autoscalers: Mapping[str, PodCreator] = field(default_factory=dict, compare=False, kw_only=True)
     autoscaler_minimums: Mapping[str, int] = field(default_factory=dict, compare=False, kw_only=True)
     notes: tuple[str, ...] = ()
     unmodelled: tuple[str, ...] = ()

@@ -19,6 +19,7 @@ from ...models.kubernetes.kai import KaiQueue
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.queueing import NO_PRIORITY, Charge
 from ...models.kubernetes.requests import pod_requests
+from ...models.pending import first_names
 from ...models.quota_tree import Quota, quota_name
 from .gpu_cards import cards_of
 from .gpu_demands import Share, kai_fraction
@@ -47,6 +48,7 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
     parents = queue_parents(translation, queues, lambda item: item.spec.parent_queue, "spec.parentQueue")
     translation.quotas += [quota for item in queues.values() for quota in _quotas(item, parents[item.name])]
     card_memory = _smallest_card_memory(translation) if queues else _UNKNOWN_CARD_MEMORY
+    leaves = _leaves_by_ancestor(parents)
     for job in jobs:
         translation.set_queueing(job.pending, evicts_below=NO_PRIORITY)  # no preemption by kube-scheduler
         translation.set_priority(job.pending, job.priority)
@@ -54,11 +56,24 @@ def translate_queues(translation: Translation, jobs: list[KaiJob]) -> None:
             for pod in job.pods:
                 amounts = _amounts(job, pod, kai_fraction(translation, pod), card_memory)
                 translation.set_queueing([pod], charges=((Charge(node_labels=(), amounts=amounts),),))
+            if below := leaves.get(job.queue):
+                reason = f"Queue {job.queue} is a parent, and KAI schedules only in leaf queues; use a leaf"
+                translation.keep_pending(f"{reason}: {first_names(below)}", job.pending)
         elif queues and job.queue:
             translation.keep_pending(f"Queue {job.queue} does not exist", job.pending)
         else:
             translation.caveat("not modelled: KAI's quota, as the input lacks the Queue", job.pending)
     _add_preemption(translation, jobs, queues)
+
+
+def _leaves_by_ancestor(parents: Mapping[str, str]) -> dict[str, list[str]]:
+    """Return the leaves below each parent queue, whose own jobs KAI skips (actions/utils/input_jobs.go)."""
+    leaves: dict[str, list[str]] = {}
+    for leaf in sorted(parents.keys() - parents.values()):
+        ancestor = leaf
+        while ancestor := parents[ancestor]:
+            leaves.setdefault(ancestor, []).append(leaf)
+    return leaves
 
 
 def _smallest_card_memory(translation: Translation) -> int:

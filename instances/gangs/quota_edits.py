@@ -55,16 +55,7 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
     positions = {_owner(item): k for k, item in enumerate(objects)}
     for quota, amount in increases:
         item = objects[positions[quota.owner]]
-        raw = item.to_manifest()
-        *parents, last = _path(quota.field)
-        part: Any = raw
-        for step in parents:
-            part = part[step]
-        if isinstance(item, KaiQueue):
-            total = Fraction(str(part[last])) + Fraction(amount, UNITS[quota.resource])
-            part[last] = ceil(1000 * total) / 1000  # KAI's fields are floats; round up to three decimals
-        else:
-            part[last] = format_quantity(parse_quantity(part[last]) + parse_quantity(quota.text(amount)))
+        raw, _, _ = _raised(item, quota, amount)
         objects[positions[quota.owner]] = type(item).model_validate(raw)
     n_custom = len(snapshot.custom_resources)
     raised = replace(
@@ -75,6 +66,33 @@ def with_increases(increases: Iterable[Increase], snapshot: Snapshot) -> Snapsho
     settings = replace(raised, pods=(), jobs=(), pod_groups=(), composite_pod_groups=())
     quotas = (replace(quota, used=used[quota.name]) for quota in retranslated(settings, ()).quotas)
     return replace(raised, quotas=tuple(quotas))
+
+
+def increase_text(increase: Increase, snapshot: Snapshot) -> str:
+    """Name the field that an increase changes, with its old and new value."""
+    quota = increase.quota
+    objects: list[KubeObject] = [*snapshot.custom_resources, *snapshot.resource_quotas]
+    _, old, new = _raised(next(item for item in objects if _owner(item) == quota.owner), *increase)
+    field, path = quota.field, _path(quota.field)
+    if any(isinstance(step, int) for step in path):  # positions in lists tell a reader little
+        field = f"{path[-1]} of {quota.name.removesuffix(f' in {quota.owner}')}"
+    return f"{field} from {old.removesuffix('.0')} to {new.removesuffix('.0')}"
+
+
+def _raised(item: KubeObject, quota: Quota, amount: int) -> tuple[dict[str, Any], str, str]:
+    """Return an object's manifest with a raised quota, and the field's old and new value."""
+    raw = item.to_manifest()
+    *parents, last = _path(quota.field)
+    part: Any = raw
+    for step in parents:
+        part = part[step]
+    old = part[last]
+    if isinstance(item, KaiQueue):
+        total = Fraction(str(old)) + Fraction(amount, UNITS[quota.resource])
+        part[last] = ceil(1000 * total) / 1000  # KAI's fields are floats; round up to three decimals
+    else:
+        part[last] = format_quantity(parse_quantity(old) + parse_quantity(quota.text(amount)))
+    return raw, str(old), str(part[last])
 
 
 def _owner(item: KubeObject) -> str:

@@ -81,14 +81,19 @@ def translate(translation: Translation) -> None:
 
 
 def with_synced_groups(before: Snapshot, after: Snapshot) -> Snapshot:
-    """Copy the minimums of edited Jobs to their PodGroups, as Volcano's controller does."""
+    """Copy the minimums and partitions of edited Jobs to their PodGroups, as Volcano's controller does."""
     old, new = (
         {("Job", job.key): job.spec for job in each.custom_resources if isinstance(job, volcano.VolcanoJob)}
         for each in (before, after)
     )
     specs = {key: _group_of(spec) for key, spec in new.items() if old.get(key, spec) != spec}
     items = (
-        with_spec(item, min_member=spec.min_member, min_task_member=spec.min_task_member)
+        with_spec(
+            item,
+            min_member=spec.min_member,
+            min_task_member=spec.min_task_member,
+            sub_group_policy=spec.sub_group_policy,
+        )
         if isinstance(item, volcano.VolcanoPodGroup) and (spec := specs.get(owner_key(item)))
         else item
         for item in after.custom_resources

@@ -3,13 +3,14 @@
 Sources: kubernetes pkg/controller/podautoscaler/horizontal.go; KEDA's reference of ScaledObject.
 """
 
+from contextlib import suppress
 from difflib import get_close_matches
 from functools import lru_cache
 from typing import Any, Final, NamedTuple
 
 from ...models.kubernetes.field_paths import value_at
 from ...models.kubernetes.kinds import KINDS
-from ...models.kubernetes.pod_creators import is_pod_creator, reduced_pod_creator
+from ...models.kubernetes.pod_creators import PodCreator, is_pod_creator, reduced_pod_creator
 from ...models.kubernetes.workload_kinds import WORKLOAD_KINDS
 from .operator_objects import may_have_pods
 from .recognition import is_stored
@@ -41,6 +42,8 @@ class UnreadKinds:
     misspelt : dict
         By kind and apiVersion as written, the kind that was probably meant.
     minimums : list of Minimum
+    autoscalers : dict
+        See `Snapshot.autoscalers`.
     pod_creators : dict
         By kind, the names of the objects that will create pods which the input lacks.
     pod_owners : set of str
@@ -54,6 +57,7 @@ class UnreadKinds:
     def __init__(self) -> None:
         self.misspelt: dict[tuple[str, str], str] = {}
         self.minimums: list[Minimum] = []
+        self.autoscalers: dict[str, PodCreator] = {}
         self.pod_creators: dict[str, list[str]] = {}
         self.pod_owners: set[str] = set()
         self.replicated: dict[str, list[str]] = {}
@@ -76,6 +80,10 @@ class UnreadKinds:
             target_kind = str(value_at(spec, "scaleTargetRef.kind") or "Deployment")
             target = target_kind, f"{namespace}/{value_at(spec, 'scaleTargetRef.name')}"
             self.minimums.append(Minimum(f"{kind} {key}", target, minimum))
+            # KEDA overwrites the HorizontalPodAutoscaler that it creates.
+            if kind == "ScaledObject" or " ".join(target) not in self.autoscalers:
+                with suppress(ValueError):  # unread kinds are never refused
+                    self.autoscalers[" ".join(target)] = PodCreator.model_validate(self.saved[kind][-1])
             will_create = value_at(spec, "maxReplicas|maxReplicaCount") not in (minimum, current or minimum)
         elif is_known_creator:
             will_create = value_at(spec, "suspend") is not True

@@ -25,6 +25,7 @@ POD_CREATORS: Final = (
 """Their kinds and API groups."""
 
 _KINDS_IN_ANY_GROUP: Final = frozenset(kind for kind, _ in POD_CREATORS) - {"Service"}
+_KEDA_DEFAULT_MAXIMUM: Final = 100
 _COUNTS: Final = ("minReplicas", "maxReplicas", "idleReplicaCount", "minReplicaCount", "maxReplicaCount")
 
 
@@ -60,6 +61,14 @@ class PodCreator(CustomResource):
     kind: str = ""
     spec: PodCreatorSpec
     status: PodCreatorStatus | None = None
+
+    def limits_for(self, replicas: int) -> dict[str, int]:
+        """Return the fields to set so that this autoscaler keeps at least some replicas."""
+        if self.kind == "ScaledObject":
+            suffix, maximum = "ReplicaCount", self.spec.max_replica_count or _KEDA_DEFAULT_MAXIMUM
+        else:
+            suffix, maximum = "Replicas", self.spec.max_replicas or 0
+        return {f"min{suffix}": replicas} | ({f"max{suffix}": replicas} if maximum < replicas else {})
 
 
 def is_pod_creator(kind: str, group: str) -> bool:

@@ -31,7 +31,12 @@ def with_recounted_budgets(before: Snapshot, after: Snapshot) -> Snapshot:
             continue
         set_by_hand = budget.status != old.status
         counts_changed = recomputed.status != old_statuses[budget.key]
-        budgets.append(recomputed if counts_changed and not set_by_hand else budget)
+        may_sync_again = (
+            old.status.sync_failure
+            and budget.spec != old.spec
+            and (isinstance(budget.spec.min_available, int) or budget.spec.selector != old.spec.selector)
+        )
+        budgets.append(recomputed if (counts_changed or may_sync_again) and not set_by_hand else budget)
     return replace(after, pod_disruption_budgets=tuple(budgets))
 
 

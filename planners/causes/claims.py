@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from ...framework.dra.devices import Device
     from ...framework.dra.index import DeviceIndex
     from ...framework.state.state import State
+    from ...models.fact_rules import FactRule
     from ...models.pending import Fact
 
 
@@ -63,7 +64,12 @@ def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
         if device.content in matching and _is_on(index, device, nodes)
     ]
     drivers = {device.id.driver for device in index.inventory.contents if device.content in matching}
-    sources = (_taints(index, devices, wanted), _idle_claims(state, devices), _pools(index, drivers, nodes))
+    own = {claim.key for claim in index.claims_of(i)}
+    sources = (
+        _taints(index, devices, wanted),
+        _holding_claims(state, i, own, devices),
+        _pools(index, drivers, nodes),
+    )
     return tuple(each for source in sources for each in islice(source, MAX_NAMES))
 
 
@@ -89,17 +95,28 @@ def _taints(index: DeviceIndex, devices: Sequence[Device], wanted: Sequence[Alte
         yield fact("tainted-device", *names[:MAX_NAMES], count=len(names), taint=key, origin=origin)
 
 
-def _idle_claims(state: State, devices: Sequence[Device]) -> Iterator[Fact]:
+def _holding_claims(state: State, i: int, own: set[str], devices: Sequence[Device]) -> Iterator[Fact]:
+    """Yield the claims that hold some devices. A claim without an owner can serve its whole namespace."""
     assert state.claims is not None
-    ids, reserved = {device.id for device in devices}, state.claims.reserved
-    idle = [
-        key
-        for key, allocation in state.claims.allocations.items()
-        if not any(_may_run(state, consumer) for consumer in reserved.get(key, ()))
-        and any(result.id in ids and not result.admin for result in allocation.results)
-    ]
-    if idle:
-        yield fact("idle-claim", *idle[:MAX_NAMES], count=len(idle))
+    ids, reserved, namespace = (
+        {device.id for device in devices},
+        state.claims.reserved,
+        state.cluster.pods[i].namespace,
+    )
+    holders: dict[FactRule, list[str]] = {"idle-claim": [], "shareable-claim": [], "used-claim": []}
+    for claim in state.cluster.snapshot.resource_claims:
+        allocation, consumers = state.claims.allocations.get(claim.key), reserved.get(claim.key, ())
+        if allocation is None or not any(
+            result.id in ids and not result.admin for result in allocation.results
+        ):
+            continue
+        if not any(_may_run(state, consumer) for consumer in consumers):
+            holders["idle-claim"].append(claim.key)
+        elif claim.namespace == namespace and not claim.metadata.owner_references and claim.key not in own:
+            holders["shareable-claim"].append(claim.key)
+        elif claim.status.allocation:  # the cluster may not have the others yet
+            holders["used-claim"].append(claim.key)
+    yield from (fact(rule, *keys[:MAX_NAMES], count=len(keys)) for rule, keys in holders.items() if keys)
 
 
 def _may_run(state: State, consumer: int | str) -> bool:

@@ -15,6 +15,7 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from ...framework.index.shortfalls import format_rounded_amount
+from ...models.fix_ranking import BUDGET_SELECTOR, REPLICAS
 from ...models.lifecycle.node_states import DOWN_REMEDY
 from ...models.pending import PendingCause
 from ...models.results.drain import Drain, DrainBaseline, Obstacle
@@ -189,9 +190,10 @@ def _remedy(obstacle: Obstacle, answer: Drain, cause: PendingCause | None) -> st
     """Return what to check about an obstacle, apart from the fixes."""
     if obstacle.remedies:
         tried = ("minAvailable", "maxUnavailable", "unhealthyPodEvictionPolicy") if answer.fixes else ()
-        scales = any(step.kind == "replicas" for fix in answer.fixes or () for step in fix.steps)
+        kinds = {step.kind for fix in answer.fixes or () for step in fix.steps}
+        kind_by_field = {"replicas": REPLICAS, "selector": BUDGET_SELECTOR}
         others = (each for each in obstacle.remedies if each.field not in tried)
-        return ", or ".join(each.words for each in others if not (scales and each.field == "replicas"))
+        return ", or ".join(each.words for each in others if kind_by_field.get(each.field) not in kinds)
     if obstacle.kind == "budget":
         return (
             "cordon the node and wait for the operator" if obstacle.operator else "repair or delete the PDB"

@@ -92,17 +92,17 @@ def _fix_text(fix: Fix, n_pods: int) -> str:
     effects += [f"places {fix.places} of the {n_pods}"] if n_pods > 1 and fix.places else []
     effects += [f"preempts {listed(fix.evicted, 3)}"] if fix.evicted else []
     effects += ["unless pods that the input lacks hold the capacity"] if fix.partial else []
-    return "; ".join([_steps_text(fix.steps), *effects, *_condition_texts(fix.conditions)])
+    return "; ".join([_steps_text(fix.steps), *effects, *condition_texts(fix.conditions)])
 
 
 def _drain_fix_text(fix: DrainFix) -> str:
     effects = [f"leaves {listed(fix.staying, 3)} in place"] if fix.staying else []
     effects += [f"stops {count(fix.waits, 'pod')} until a node is back"] if fix.waits else []
     effects += [] if fix.in_name_order else ["needs kubestow's order"]
-    return "; ".join([_steps_text(fix.steps), *effects, *_condition_texts(fix.conditions)])
+    return "; ".join([_steps_text(fix.steps), *effects, *condition_texts(fix.conditions)])
 
 
-def _condition_texts(conditions: Sequence[VerdictCondition]) -> list[str]:
+def condition_texts(conditions: Sequence[VerdictCondition]) -> list[str]:
     """Name the first condition of a fix, and count the others."""
     texts = [f"conditional: {each.cause}" for each in conditions[:1]]
     if others := conditions[1:]:

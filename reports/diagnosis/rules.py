@@ -274,6 +274,11 @@ _CAPACITY: Final[_Words] = {
         "ResourceClaim {objects} {are} holding matching devices for no running pod of the input",
         "delete the claim if it is left over",
     ),
+    "shareable-claim": (
+        "the standalone ResourceClaim {objects} {are} holding matching devices",
+        "if the pods can share them, name that claim in resourceClaimName instead of requesting more",
+    ),
+    "used-claim": ("ResourceClaim {objects} {are} holding matching devices", ""),
     "no-slices": (
         "{objects} {do} not publish devices of {origin}",
         "inspect the driver if it should run there",

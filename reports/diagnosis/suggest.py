@@ -18,7 +18,7 @@ from ..terminal.assumptions import assumptions_section
 from ..terminal.output import section
 from ..terminal.page import Details
 from ..terminal.text import count, listed
-from .advice import CHECK, doubt_text, loss_texts, stalls_text
+from .advice import CHECK, condition_texts, doubt_text, loss_texts, stalls_text
 
 if TYPE_CHECKING:
     from ...models.pending import SuggestedStep
@@ -162,6 +162,8 @@ def _suggestion_details(
         parts.append(f"{listed(suggestion.left_out, 3)} would be left unscheduled")
     if doubt := doubt_text(suggestion.fix) if suggestion.fix else stalls_text(suggestion.stalls):
         parts.append(f"but {doubt}")
+    if suggestion.fix:
+        parts += condition_texts(suggestion.fix.conditions)
     if not suggestion.cheapest and all(suggestion.cost <= each.cost for each in later):
         parts.append("a cheaper change may exist")
     if not suggestion.proven:

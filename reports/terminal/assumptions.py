@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING
 
 from rich.text import Text
 
+from .entries import Indented
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -14,5 +16,5 @@ if TYPE_CHECKING:
 
 def assumptions_section(assumptions: Sequence[str]) -> list[RenderableType]:
     """Return a heading and one line for each assumption; nothing if there are none."""
-    lines = [Text(f"  - {line}") for line in assumptions]
+    lines = [Indented(Text(f"- {line}"), 2) for line in assumptions]
     return [Text(""), Text("Assumptions", style="bold"), *lines] if lines else []

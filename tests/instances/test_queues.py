@@ -466,14 +466,14 @@ def test_suggest_raises_a_quota_no_further_than_needed():
     ]
     snapshot = snapshot_of([*LARGE_CLUSTER, *cluster_queue("p", 4), *jobs])
     [best, *_] = kubestow.suggest(snapshot, "new", workers=1).answer.answers[0].suggestions
-    assert [step.text for step in best.steps] == ["raise the quota: cpu (any) in ClusterQueue p by 5"]
+    assert [step.text for step in best.steps] == ["raise the quota: nominalQuota of cpu (any) from 4 to 9"]
 
 
 @pytest.mark.slow
 def test_suggested_quota_counts_what_the_queue_may_borrow():
     """The job needs 12 GPUs. Its queue has 2 and may borrow 2."""
     [best, *_] = kubestow.suggest("queued-jobs", "detect", workers=1).answer.answers[0].suggestions
-    assert [step.text.rpartition(" by ")[2] for step in best.steps] == ["8"]
+    assert [step.text.rpartition(" from ")[2] for step in best.steps] == ["2 to 10"]
 
 
 def test_fit_names_the_quota_that_limits_it():

@@ -134,7 +134,7 @@ def test_suggest_repairs_a_sick_node_and_does_not_tolerate_its_taint(taint, stat
 )
 def test_suggest_offers_no_toleration_under_which_the_pod_would_not_run(unsuitable):
     texts = step_texts(unsuitable, node("w"), replica("r", "w", "4"), pod("p").req(cpu="3"))
-    assert texts == ["one more node like it"]
+    assert texts in (["add a node like s"], ["add a node like w"])
 
 
 def test_suggest_tolerates_a_taint_that_reserves_a_node_group():

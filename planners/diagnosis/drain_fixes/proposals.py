@@ -6,11 +6,12 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....models.fix_ranking import OPTION, REPLICAS
+from ....models.fix_ranking import BUDGET_SELECTOR, OPTION, REPLICAS
 from ....models.inputs.changes import Patch, ScaleWorkload
 from ....models.inputs.step_costs import BUDGET, DEFAULT_COSTS
 from ....models.lifecycle.owners import Owners
 from ....models.pending import SuggestedStep
+from ...disruption.moves.pdb_remedies import BudgetRemedies
 from ..suggest.kubectl import budget_patch
 from .attempt import Proposal
 from .overlapping_budgets import for_overlapping_budgets
@@ -81,17 +82,31 @@ def _applied(snapshot: Snapshot, obstacle: Obstacle, remedy: Remedy) -> Proposal
             return _budget_edit(str(obstacle.budget), remedy.field, remedy.value)
         case "unhealthyPodEvictionPolicy":
             return _budget_edit(str(obstacle.budget), remedy.field, "AlwaysAllow")
+        case "selector":
+            return _selector_edit(snapshot, str(obstacle.budget), remedy.words)
         case "replicas":
             owners, covered = Owners(snapshot), set(obstacle.pods)
             if top := next((owners.top(pod) for pod in snapshot.pods if pod.key in covered), None):
-                step = SuggestedStep(
-                    kind=REPLICAS,
-                    object=f"{top.kind} {top.key}",
-                    text=remedy.words,
-                    cost=DEFAULT_COSTS[BUDGET],
-                )
+                target, text = f"{top.kind} {top.key}", remedy.words
+                if autoscaler := snapshot.autoscalers.get(target):
+                    target = f"{autoscaler.kind} {autoscaler.key}"
+                    text = " and ".join(f"{k} {v}" for k, v in autoscaler.limits_for(remedy.value).items())
+                step = SuggestedStep(kind=REPLICAS, object=target, text=text, cost=DEFAULT_COSTS[BUDGET])
                 return Proposal((step,), (ScaleWorkload(f"{top.kind}/{top.key}", remedy.value),))
     return None
+
+
+def _selector_edit(snapshot: Snapshot, key: str, text: str) -> Proposal | None:
+    budget = next(item for item in snapshot.pod_disruption_budgets if item.key == key)
+    label = BudgetRemedies(snapshot).label_of_jobs(budget)
+    if label is None or budget.spec.selector is None:
+        return None
+    terms = [each.to_manifest() for each in budget.spec.selector.match_expressions]
+    selector = {"matchExpressions": [*terms, {"key": label, "operator": "DoesNotExist"}]}
+    step = SuggestedStep(
+        kind=BUDGET_SELECTOR, object=f"PodDisruptionBudget {key}", text=text, cost=DEFAULT_COSTS[BUDGET]
+    )
+    return Proposal((step,), (Patch(f"PodDisruptionBudget/{key}", {"spec": {"selector": selector}}),))
 
 
 def _budget_edit(key: str, field: str, value: int | str) -> Proposal:

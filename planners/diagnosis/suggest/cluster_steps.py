@@ -152,7 +152,8 @@ def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
     )
     for source in sources:
         if source.startswith(COPY_OF_NODE_PREFIX):
-            description, text = f"Node {source.removeprefix(COPY_OF_NODE_PREFIX)}", "one more node like it"
+            name = source.removeprefix(COPY_OF_NODE_PREFIX)
+            description, text = f"Node {name}", f"add a node like {name}"
         else:
             description, text = f"node group {source}", "add one node to it"
         yield Step(

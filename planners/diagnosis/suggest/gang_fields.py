@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from math import gcd
 from typing import TYPE_CHECKING, NamedTuple
 
 from ....models.kubernetes.coscheduling import CoschedulingPodGroup
@@ -42,18 +43,25 @@ def volcano_job(snapshot: Snapshot, key: str) -> VolcanoJob | None:
     return next((j for j in snapshot.custom_resources if isinstance(j, VolcanoJob) and j.key == key), None)
 
 
-def smaller_jobs(job: VolcanoJob) -> Iterator[tuple[VolcanoJob, str]]:
-    """Yield a Job with ever lower minimums, and each change in words.
+def smaller_jobs(job: VolcanoJob) -> Iterator[tuple[VolcanoJob, int, str]]:
+    """Yield a Job with ever lower minimums, the number of pods given up, and each change in words.
 
     Volcano ignores all task minimums if they add up to more than the Job's (`CheckTaskReady` in job_info.go),
-    so the largest is lowered too, down to one pod.
+    so the largest is lowered too, down to one pod. Partitions are immutable, so a Job that has some keeps
+    its tasks, and shrinks by whole partitions down to their `minPartitions`.
     """
     tasks = list(job.spec.tasks)
-    minimums = [task.replicas if task.min_available is None else task.min_available for task in tasks]
+    policies = [task.partition_policy for task in tasks]
+    floors = [policy.min_partitions * policy.partition_size if policy else 0 for policy in policies]
+    minimums = [
+        (floor or task.replicas) if task.min_available is None else task.min_available
+        for task, floor in zip(tasks, floors, strict=True)
+    ]
     total = job.spec.min_available or sum(minimums)
     are_enforced, lowered = sum(minimums) <= total, dict[int, str]()
-    for count in range(total - 1, 0, -1):
-        if are_enforced and sum(minimums) > count and max(minimums) > 1:
+    unit = gcd(*(policy.partition_size if policy else 1 for policy in policies))
+    for count in reversed(range(max(sum(floors), unit), total, unit)):
+        if are_enforced and not any(policies) and sum(minimums) > count and max(minimums) > 1:
             k = minimums.index(max(minimums))
             minimums[k] -= 1
             tasks[k] = tasks[k].model_copy(update={"min_available": minimums[k]})
@@ -61,4 +69,4 @@ def smaller_jobs(job: VolcanoJob) -> Iterator[tuple[VolcanoJob, str]]:
         text = f"minAvailable {count} instead of {total}{''.join(lowered.values())}"
         if are_enforced and sum(minimums) > count:
             text += ", so that Volcano ignores the task minimums"
-        yield with_spec(job, min_available=count, tasks=tuple(tasks)), text
+        yield with_spec(job, min_available=count, tasks=tuple(tasks)), total - count, text

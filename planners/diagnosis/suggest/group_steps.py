@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from ....framework.rules.groups import Group
     from ....models.kubernetes.scheduling import GroupSpec
+    from ....models.kubernetes.volcano import VolcanoJob
     from ..why.reasons.base import Lift
     from .step import StepInputs
 
@@ -31,10 +32,10 @@ _LOCATION: Final = re.compile(r"topology|(zone|region|block|rack|row|spine|leaf|
 
 def group_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps of the groups whose rules apply to the subject."""
-    of_job = list(_volcano_job_steps(inputs))
-    yield from of_job
+    if job := _divided_volcano_job(inputs):
+        yield from _volcano_job_steps(inputs, job)
     for group in inputs.subject.groups:
-        if not of_job:
+        if job is None:
             yield from _min_count_steps(inputs, group)
         for key in group.topology_keys:
             yield from _topology_steps(inputs, group, key)
@@ -48,23 +49,29 @@ def _affects_only_subject(inputs: StepInputs, group: Group) -> bool:
 # -- minCount --
 
 
-def _volcano_job_steps(inputs: StepInputs) -> Iterator[Step]:
-    """Yield the steps of a Job with several tasks. They edit the Job, which is then translated again."""
+def _divided_volcano_job(inputs: StepInputs) -> VolcanoJob | None:
+    """Return the subject's Volcano Job, if that has several tasks or partitions."""
     subject = inputs.subject
     kind, key = owner_key(subject.infos[0].pod)
     job = volcano_job(inputs.snapshot, key) if kind == "Job" and subject.groups else None
-    if job is None or len(job.spec.tasks) <= 1 or any(task.partition_policy for task in job.spec.tasks):
-        return
-    for level, (smaller, text) in enumerate(smaller_jobs(job), start=1):
+    tasks = job.spec.tasks if job else ()
+    return job if len(tasks) > 1 or any(task.partition_policy for task in tasks) else None
+
+
+def _volcano_job_steps(inputs: StepInputs, job: VolcanoJob) -> Iterator[Step]:
+    """Yield the steps that edit a Job, which is then translated again."""
+    subject, kind, key = inputs.subject, job.kind, job.key
+    for level, (smaller, n_pods, text) in enumerate(smaller_jobs(job), start=1):
         yield Step(
             kind=step_costs.MIN_COUNT,
             object=f"Job {key}",
             text=text,
-            units=level,
+            units=n_pods,
             series=f"{step_costs.MIN_COUNT} {key}",
             level=level,
             subject_only=subject.whole and not (subject.group and subject.group.parent),
             lift=at("custom_resources", at("spec", set_to(smaller.spec), kind=kind, key=key)),
+            via_controller=True,
         )
 
 

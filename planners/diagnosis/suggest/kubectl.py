@@ -133,8 +133,11 @@ def _lines(snapshot: Snapshot, change: Change) -> Iterator[str]:
             kind = "like" if source.startswith(COPY_OF_NODE_PREFIX) else "of group"
             yield f"# add {count} node{plural} {kind} {_escape(source.removeprefix(COPY_OF_NODE_PREFIX))}"
         case ScaleWorkload(target, replicas):
-            kind = _name(target.partition("/")[0].lower())
-            yield f"kubectl scale {kind} {_name_arguments(target)} --replicas={replicas}"
+            kind, _, key = target.partition("/")
+            if autoscaler := snapshot.autoscalers.get(f"{kind} {key}"):  # it would undo `kubectl scale`
+                yield from _patch(_object(autoscaler), {"spec": autoscaler.limits_for(replicas)})
+            else:
+                yield f"kubectl scale {_name(kind.lower())} {_name_arguments(target)} --replicas={replicas}"
         case Patch(target, merge):
             yield from _patch_lines(snapshot, target, merge)
 
@@ -358,17 +361,30 @@ def _pod_lines(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> I
             yield from _workload_lines(owner.workload, pod, of_template, requests)
     elif controller:
         workload = _escape(f"{controller.kind}/{controller.name}")
-        start = f"# change the pod template of {workload}:"
-        if KindTable(snapshot.custom_resources).controller_row(pod).template_edit == "rejected":
-            start = f"# {workload} has immutable pod templates: delete it, and create it again with:"
-        if task := pod.metadata.labels.get(TASK):
-            start += f" in task {_escape(task)},"
-        comment = " ".join([start, *requests])
-        yield from _with_patch(comment, {"spec": patch}) if patch else [comment]
+        yield from _manual_lines(snapshot, pod, workload, patch, dict(changed_requests(pod, spec_patch)))
     else:
         removal_of_derived_terms = difference(stored_spec, without_derived_terms(stored_spec))
         patches = [{"spec": each} for each in (removal_of_derived_terms, patch) if each]
         yield from _replacement(pod, patches, requests)
+
+
+def _manual_lines(
+    snapshot: Snapshot,
+    pod: Pod,
+    workload: str,
+    patch: Mapping[str, Any],
+    requests: Mapping[str, dict[str, str]],
+) -> Iterator[str]:
+    """Describe the change of a pod template for which there is no command."""
+    if KindTable(snapshot.custom_resources).controller_row(pod).template_edit == "rejected":
+        yield f"# {workload} has immutable pod templates: delete it, and create it again after this edit"
+    task = pod.metadata.labels.get(TASK)
+    start = f"# in {f'task {_escape(task)}' if task else 'the pod template'} of {workload},"
+    for container, amounts in requests.items():
+        values = " and ".join(f"{_escape(amount)} {_escape(name)}" for name, amount in amounts.items())
+        yield f"{start} let container {_name(container)} request {values}"
+    if patch:
+        yield from _with_patch(f"{start} apply the patch", {"spec": patch})
 
 
 def _object(item: KubeObject) -> str:

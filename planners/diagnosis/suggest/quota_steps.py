@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from ....framework.runs.quota_causes import demands, pods_starting_together
 from ....framework.state.state import State
-from ....instances.gangs.quota_edits import increases_for, with_increases
+from ....instances.gangs.quota_edits import increase_text, increases_for, with_increases
 from ....models.inputs import step_costs
 from .step import Step
 
@@ -53,7 +53,7 @@ def quota_steps(inputs: StepInputs) -> Iterator[Step]:
                 series=f"{step_costs.QUOTA} {sorted(roots)}",
                 level=level,
             )
-            yield with_quota_increases(step, increases)
+            yield with_quota_increases(inputs, step, increases)
 
 
 def _root(usage: QuotaUsage, name: str) -> str:
@@ -85,10 +85,14 @@ def _increases_for_all_pending(
     return tuple(increases_for(usage_with_others, on_own_quotas))
 
 
-def with_quota_increases(step: Step, increases: Iterable[Increase]) -> Step:
+def with_quota_increases(inputs: StepInputs, step: Step, increases: Iterable[Increase]) -> Step:
     """Return a copy of a step that describes and applies (`lift`) the given quota increases."""
     needed = tuple(item for item in increases if item.amount)
-    text = ", ".join(f"{quota.name} by {quota.text(amount)}" for quota, amount in needed)
+    text = ", ".join(
+        increase_text(item, inputs.snapshot)
+        + ("" if item.quota.owner == step.object else f" in {item.quota.owner}")
+        for item in needed
+    )
     return replace(
         step, text=f"raise the quota: {text}", lift=partial(with_increases, needed), increases=needed
     )

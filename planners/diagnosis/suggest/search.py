@@ -313,7 +313,9 @@ class StepSetSearch:
 
         def lowered_by(n_units: int) -> Step:
             smaller = increase._replace(amount=increase.amount - n_units * unit)
-            return with_quota_increases(step, (smaller if i.quota == increase.quota else i for i in current))
+            return with_quota_increases(
+                self._inputs, step, (smaller if i.quota == increase.quota else i for i in current)
+            )
 
         return self._last_helpful(trial, lowered_by, 0, (increase.amount - 1) // unit)
 

@@ -13,6 +13,7 @@ from ....framework.rules.protection import protected_nodes
 from ....models.ecosystem.rules import is_declared_harmless
 from ....models.kubernetes.annotations import SAFE_TO_EVICT
 from ....models.kubernetes.budgets import is_healthy
+from ....models.kubernetes.label_index import LabelIndex
 from ....models.kubernetes.workload_kinds import KindTable
 from ....models.lifecycle.eviction import disruptions_allowed
 from ....models.lifecycle.operator_budgets import budget_opening_controller
@@ -175,7 +176,7 @@ def drain_conditions(
     kept_by_template = {pods[i].key for i, reason in reasons.items() if reason in _TEMPLATE_REASONS}
     of_moves = template_conditions(snapshot, {pods[i].key for i in task.pods})
     if not obstacles:
-        return (*of_moves, *_opening_conditions(snapshot, task))
+        return (*of_moves, *_opening_conditions(snapshot, task), *_sync_conditions(snapshot, task))
     of_unmovable = template_conditions(snapshot, kept_by_template) if kept_by_template else ()
     by_operator = {each.budget: operator_condition(each) for each in obstacles if each.operator}
     extra = _disruptions_once_ready(task)
@@ -201,6 +202,31 @@ def drain_conditions(
     if capacity := [each for each in obstacles if each.kind == "room"]:
         by_proof.append([item for each in capacity for item in conditions(each)])
     return tuple(dict.fromkeys(item for proof in by_proof for item in proof)) if all(by_proof) else ()
+
+
+def _sync_conditions(snapshot: Snapshot, task: DrainTask) -> Iterator[VerdictCondition]:
+    """Yield the PDBs that the disruption controller has not seen, and would close for lack of a scale.
+
+    Finished pods count too. Source: kubernetes pkg/controller/disruption/disruption.go (getExpectedScale).
+    """
+    cluster = task.move_cluster.cluster
+    unscaled = [pod for pod in snapshot.pods if owner_key(pod)[0] in ("Job", "DaemonSet")]
+    index = LabelIndex([(pod.namespace, pod.metadata.labels) for pod in unscaled])
+    evicted: dict[str, list[str]] = {}
+    for i in task.pods:
+        for covering in budgets_covering(cluster, i):
+            evicted.setdefault(covering.key, []).append(cluster.pods[i].key)
+    for budget in snapshot.pod_disruption_budgets:
+        spec = budget.spec
+        needs_scale = spec.max_unavailable is not None or isinstance(spec.min_available, str)
+        if budget.key in evicted and needs_scale and spec.selector and not budget.status.observed_generation:
+            pods = [unscaled[k] for k in index.select((budget.namespace,), spec.selector.compiled)]
+            if owners := first_names(workloads_of(pods)):
+                cause = (
+                    f"PDB {budget.key} allows no eviction while it selects pods of {owners} "
+                    "(no scale subresource); narrow its selector, or use an integer minAvailable"
+                )
+                yield VerdictCondition(cause=cause, pods=tuple(evicted[budget.key]))
 
 
 def _opening_conditions(snapshot: Snapshot, task: DrainTask) -> Iterator[VerdictCondition]:

@@ -64,6 +64,16 @@ class BudgetRemedies:
                 effective.append(remedy)
         return tuple(effective)
 
+    def label_of_jobs(self, budget: PodDisruptionBudget) -> str | None:
+        """Return a label that a budget's pods have exactly if they are no replicas, preferably `job-name`."""
+        jobs: list[set[str]] = []
+        replicas: list[set[str]] = []
+        for pod in self._pods(budget):
+            is_replica = self._owners.kinds.controller_row(pod).has_replicas
+            (replicas if is_replica else jobs).append(set(pod.metadata.labels))
+        labels = set.intersection(*jobs).difference(*replicas) if jobs else set()
+        return min(labels, key=lambda label: (not label.endswith("job-name"), label), default=None)
+
     def _pods(self, budget: PodDisruptionBudget) -> list[Pod]:
         selector = budget.spec.selector
         numbers = () if selector is None else self._index.select((budget.namespace,), selector.compiled)
