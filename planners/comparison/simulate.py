@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Final
 from ...framework.cycle.cycle import find_node
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.definitions.message import NO_NODES
 from ...models.kubernetes.meta import Condition
 from ...simulation.groups import GroupScheduler
 from ...simulation.periodic_rounds import PeriodicRounds
@@ -234,7 +233,7 @@ class OptimalScheduler:
                 rejectors = [plugin for plugin in entry.blocked_by if plugin not in _GROUP_PLUGINS]
                 # Without a rejector, the plan may just have had no use for a pod that fits.
                 error = not entry.blocked_by and (
-                    entry.message == NO_NODES or bool(self._filter(item).error())
+                    not self._world.index.current()[0].n_nodes or bool(self._filter(item).error())
                 )
                 awaits: Collection[str] = awaited[groups[key]] if key in groups and not error else ()
                 if not (rejectors or awaits or error) and self._timer.in_turns:
