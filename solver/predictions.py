@@ -25,7 +25,7 @@ class Prediction:
 # A round's *output* is building, replaying and explaining its plan. It is predicted from the time of:
 OUTPUT_BY_INDEXING: Final = Prediction(2.5)
 OUTPUT_BY_CLASSES: Final = Prediction(0.55, 0.85)  # indexing and classes; an eviction counts as two pods
-OUTPUT_BY_DECODING: Final = Prediction(4.0)  # passing a solution through the filters
+OUTPUT_BY_DECODING: Final = Prediction(3.5)  # passing a solution through the filters; for one plan or both
 OUTPUT_BY_REPLAY: Final = Prediction(5.0)  # replaying greedy's steps; indexing and `DIAGNOSIS` are added
 DIAGNOSIS: Final = Prediction(0.13)  # the messages of unscheduled pods, from the time of greedy
 

@@ -209,11 +209,10 @@ class RoundEstimates:
             return self._greedy_output_seconds
         n_entries = len(self._cluster.pending) + 2 * self._n_evictions  # an eviction has two steps
         share = n_entries / max(len(self._cluster.pods), 1)
-        seconds = max(
-            predictions.OUTPUT_BY_CLASSES.seconds(self.preparing_seconds, share),
-            predictions.OUTPUT_BY_DECODING.seconds(self.decoding_seconds),
-        )
-        return predictions.OUTPUT_OF_BOTH_PLANS.seconds(seconds) if self._needs_greedy_plan else seconds
+        seconds = predictions.OUTPUT_BY_CLASSES.seconds(self.preparing_seconds, share)
+        if self._needs_greedy_plan:
+            seconds = predictions.OUTPUT_OF_BOTH_PLANS.seconds(seconds)
+        return max(seconds, predictions.OUTPUT_BY_DECODING.seconds(self.decoding_seconds))
 
     @cached_property
     def _greedy_output_seconds(self) -> float:

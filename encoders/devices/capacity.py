@@ -27,6 +27,7 @@ of a capacity. `Terms.high` is the largest value that an expression can have.
 from __future__ import annotations
 
 from fractions import Fraction
+from functools import cached_property
 from math import lcm
 from typing import TYPE_CHECKING
 
@@ -243,17 +244,19 @@ class _CapacityRows:
 
     def _allocated_counter(self, counter: int, without: Iterable[int] = ()) -> list[ScaledTerms]:
         """Return what earlier allocations still consume of a counter, except on the devices `without`."""
-        inventory = self._devices.index.inventory
-        amount_by_device = inventory.counters.consumers[counter]
-        claims_by_device: dict[int, list[str]] = {}
-        for key, allocation in self._allocations.items():
-            for identity in {inventory.identify(r.id) for r in allocation.results if not r.admin}:
-                if identity in amount_by_device and identity not in without:
-                    claims_by_device.setdefault(identity, []).append(key)
+        amount_by_device = self._devices.index.inventory.counters.consumers[counter]
+        holders = self._claims_by_device
         return [
-            (self._is_held(identity, keys), amount_by_device[identity])
-            for identity, keys in claims_by_device.items()
+            (self._is_held(identity, holders[identity]), amount)
+            for identity, amount in amount_by_device.items()
+            if identity in holders and identity not in without
         ]
+
+    @cached_property
+    def _claims_by_device(self) -> dict[int, list[str]]:
+        """The earlier allocations of each device, by its identity."""
+        identify = self._devices.index.inventory.identify
+        return {identify(id_): list(dict(results)) for id_, results in self._allocations_of.items()}
 
     def _is_held(self, identity: int, keys: Sequence[str]) -> Terms:
         """Return a literal that is true if any of the given claims keeps a device."""

@@ -130,14 +130,17 @@ def _shares(
             else:
                 usable[node, device_id] -= share
         requested_shares = sorted({request.share for request in requests if request.share > 0})
-        max_capacity = max(usable.values())
+        nodes_by_capacity: dict[Fraction, list[int]] = defaultdict(list)
+        for (node, _), capacity in usable.items():
+            nodes_by_capacity[capacity].append(node)
+        max_capacity = max(nodes_by_capacity)
         max_amount = max([max_capacity, *requested_shares, *(share for _, share in victim_shares)])
         for unit in _units(requested_shares, max_capacity):
             if max_amount > _MAX_AMOUNT * unit:
                 continue
             free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)
-            for (node, _), capacity in usable.items():
-                free[node] += max(capacity // unit, 0)
+            for capacity, nodes in nodes_by_capacity.items():
+                np.add.at(free, nodes, max(capacity // unit, 0))
             for request in requests:
                 amount[request.pod] += request.n_devices * (request.share // unit)
             # `free` must be the free capacity before any eviction, which gives a victim's `amount` back.
@@ -147,17 +150,39 @@ def _shares(
                 free[cluster.pods[pod].initial_node] -= share // unit
             yield Dimension(f"{name}/{unit}", free, amount)
         if version > FIRST_NODE_RELAXATION and victim_shares:
+            equal_devices = _equal_devices(usable, by_device)
             for size in requested_shares[:: math.ceil(len(requested_shares) / _SLOT_SIZES) or 1]:
                 if _SLOT * max_amount <= _MAX_AMOUNT * size:
-                    yield _slots(cluster, size, requests, usable, by_device)
+                    yield _slots(cluster, size, requests, equal_devices)
+
+
+class _EqualDevices(NamedTuple):
+    """Devices that have `free[k]` after their k largest victims leave; their nodes and all their victims."""
+
+    free: list[Fraction]
+    nodes: list[int]
+    victims: list[int]
+
+
+def _equal_devices(
+    usable: Mapping[tuple[int, DeviceId], Fraction],
+    victims: Mapping[tuple[int, DeviceId], list[tuple[int, Fraction]]],
+) -> list[_EqualDevices]:
+    """Group devices by their capacity and their victims' shares, since exact arithmetic is slow."""
+    groups: dict[tuple[Fraction, ...], _EqualDevices] = {}
+    for (node, device), capacity in usable.items():
+        holders = victims.get((node, device), [])
+        shares = sorted((share for _, share in holders), reverse=True)
+        if (group := groups.get(key := (capacity, *shares))) is None:
+            free = list(accumulate(shares, initial=capacity - sum(shares)))
+            group = groups[key] = _EqualDevices(free, [], [])
+        group.nodes.append(node)
+        group.victims.extend(pod for pod, _ in holders)
+    return list(groups.values())
 
 
 def _slots(
-    cluster: Cluster,
-    size: Fraction,
-    requests: list[_ShareRequest],
-    usable: Mapping[tuple[int, DeviceId], Fraction],
-    victims: Mapping[tuple[int, DeviceId], list[tuple[int, Fraction]]],
+    cluster: Cluster, size: Fraction, requests: list[_ShareRequest], devices: list[_EqualDevices]
 ) -> Dimension:
     """Count the *slots*, shares of one size, that each device has free and that an eviction can add.
 
@@ -166,14 +191,11 @@ def _slots(
     free, amount = np.zeros(cluster.n_nodes, np.int64), np.zeros(len(cluster.pods), np.int64)
     for request in requests:
         amount[request.pod] += _SLOT * request.n_devices * (request.share // size)
-    for (node, device), capacity in usable.items():
-        holders = victims.get((node, device), [])
-        shares = sorted((share for _, share in holders), reverse=True)
-        slots = [max(left // size, 0) for left in accumulate(shares, initial=capacity - sum(shares))]
-        free[node] += _SLOT * slots[0]
+    for group in devices:
+        slots = [max(left // size, 0) for left in group.free]
+        np.add.at(free, group.nodes, _SLOT * slots[0])
         rate = max((Fraction(slots[k] - slots[0], k) for k in range(1, len(slots))), default=0)
-        for pod, _ in holders:
-            amount[pod] += math.ceil(_SLOT * rate)
+        np.add.at(amount, group.victims, math.ceil(_SLOT * rate))
     return Dimension(f"slots/{size}", free, amount)
 
 

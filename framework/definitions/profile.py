@@ -9,6 +9,7 @@ framework/runtime/framework.go (expandMultiPointPlugins, getScoreWeights).
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import Final, cast
 
 from ...models.errors import KubestowError
@@ -106,7 +107,7 @@ class Profile:
         """Whether a plugin is called at all of these points."""
         return all(plugin in self.points[point] for point in points)
 
-    @property
+    @cached_property
     def preempts(self) -> bool:
         """Whether PostFilter reaches preemption.
 
@@ -118,23 +119,23 @@ class Profile:
         before = order[: order.index(names.DEFAULT_PREEMPTION)]
         return names.DYNAMIC_RESOURCES not in before or self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER)
 
-    @property
+    @cached_property
     def preempts_for_groups(self) -> bool:
         """Whether DefaultPreemption runs for pod groups."""
         name, point = names.DEFAULT_PREEMPTION, self.configured.plugins.pod_group_post_filter
         return name in self.points[POST_FILTER] and not point.disables(name)
 
-    @property
+    @cached_property
     def binds_volumes(self) -> bool:
         """Whether placing a pod binds volumes to its claims: Reserve assumes those that Filter found."""
         return self.calls(names.VOLUME_BINDING, PRE_FILTER, FILTER, RESERVE)
 
-    @property
+    @cached_property
     def filters_by_devices(self) -> bool:
         """Whether devices affect the placement of pods."""
         return self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER, FILTER)
 
-    @property
+    @cached_property
     def requires_allocated_claims(self) -> bool:
         """Whether the profile can bind a pod only if its ResourceClaims are already allocated.
 
@@ -145,17 +146,17 @@ class Profile:
         runs_at_binding = self.calls(devices, RESERVE) or self.calls(devices, PRE_BIND)
         return runs_at_binding and self.calls(devices, PRE_FILTER) and not self.calls(devices, FILTER)
 
-    @property
+    @cached_property
     def reserves_claims(self) -> bool:
         """Whether a placed pod is recorded as a consumer of its resource claims."""
         return self.calls(names.DYNAMIC_RESOURCES, PRE_FILTER, PRE_BIND)
 
-    @property
+    @cached_property
     def frees_claims(self) -> bool:
         """Whether PostFilter may deallocate a claim because of which Filter rejected the pod."""
         return self.filters_by_devices and self.calls(names.DYNAMIC_RESOURCES, POST_FILTER)
 
-    @property
+    @cached_property
     def rejectors(self) -> tuple[str, ...]:
         """The plugins that can reject a pod, in the order in which they are called."""
         return tuple(dict.fromkeys((*self.points[FILTER], *self.points[PRE_FILTER])))

@@ -23,7 +23,7 @@ def harm_notes(*rounds: SolvedRound, deadline: Deadline = NEVER) -> Iterator[str
     """Yield the notes on all harm of some plans."""
     for solved in rounds:
         yield from victim_notes(Preemptions.of_plan(solved.cluster, solved.plan), deadline)
-        yield from shortfall_notes(solved)
+        yield from shortfall_notes(solved, *rounds)
 
 
 def victim_notes(preemptions: Preemptions, deadline: Deadline = NEVER) -> Iterator[str]:
@@ -49,9 +49,9 @@ def victim_notes(preemptions: Preemptions, deadline: Deadline = NEVER) -> Iterat
     )
 
 
-def shortfall_notes(solved: SolvedRound) -> Iterator[str]:
+def shortfall_notes(solved: SolvedRound, *others: SolvedRound) -> Iterator[str]:
     """Yield a note if the optimal plan leaves fewer pods or devices running than greedy's."""
-    if text := describe_shortfall(solved):
+    if text := describe_shortfall(solved, *others):
         yield text
 
 

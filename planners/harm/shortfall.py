@@ -16,10 +16,11 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import Outcome, SolvedRound
 
 
-def describe_shortfall(solved: SolvedRound) -> str:
+def describe_shortfall(solved: SolvedRound, *others: SolvedRound) -> str:
     """Say which totals are below greedy's, and why; empty if none is, or if greedy's plan is unknown.
 
     The totals are the running pods, their extended resources such as GPUs, and the DRA devices in use.
+    If greedy's round is among the `others`, its steps need not be applied again.
     """
     if solved.baseline is None:
         return ""
@@ -30,7 +31,8 @@ def describe_shortfall(solved: SolvedRound) -> str:
     ours, theirs = _running(cluster, solved.outcome), _running(cluster, greedy)
     if device_index(cluster) is not None:
         ours |= _devices_in_use(solved.end)
-        theirs |= _devices_in_use(end_state(cluster, greedy))
+        end = next((other.end for other in others if other.outcome is greedy), None)
+        theirs |= _devices_in_use(end or end_state(cluster, greedy))
     fewer = [
         f"{name}: {own:g} against {other:g}"
         for name in theirs
