@@ -1,7 +1,7 @@
 """Choose the part of a round in which CP-SAT places a few unscheduled pods, or proves that it cannot.
 
 A class is *incomplete* if the plan places fewer of its pods than its nodes could hold. Sizes count the
-placement and eviction variables of a model.
+placement, device and eviction variables of a model.
 """
 
 from __future__ import annotations
@@ -76,13 +76,13 @@ class PlanByClass:
         def add(node: int) -> int:
             """Add a node with the classes on it; return the size that this adds."""
             new = [cls for cls in self._classes_on.get(node, ()) if cls.index not in classes]
-            n_pairs = sum(int(cls.mask[nodes].sum()) for cls in new)
+            on_other_nodes = sum(int(cls.mask[nodes].sum()) * _size_per_node(problem, cls) for cls in new)
             classes.update((cls.index, cls) for cls in new)
             open_others.extend(new)
             nodes.append(node)
             return (
-                n_pairs
-                + sum(cls.mask.item(node) for cls in classes.values())
+                on_other_nodes
+                + sum(_size_per_node(problem, cls) for cls in classes.values() if cls.mask.item(node))
                 + len(problem.victims_on.get(node, ()))
             )
 
@@ -152,7 +152,7 @@ class PlanByClass:
         ties = {id(tie): tie for cls in classes for tie in _ties_by_class(problem).get(cls.index, ())}
         victims = {victim.index: victim for tie in ties.values() for victim in tie.victims}
         others = [v for node in nodes for v in problem.victims_on.get(node, ()) if v.index not in victims]
-        if _n_pairs(classes) + len(victims) + len(others) <= max_size:
+        if _size(problem, classes) + len(victims) + len(others) <= max_size:
             return problem.restricted(classes, [*victims.values(), *others])
         state = problem.state.copy()
         for pod in with_checkpoints([pod for victim in others for pod in victim.pods]):
@@ -169,11 +169,11 @@ def _coupled_classes(
 ) -> dict[int, PodClass] | None:
     """Return the `retained` classes with further ones and all that are coupled to them; None if too many."""
     closure, waiting, seen_ties = dict(retained), list(classes), set[int]()
-    n_pairs = _n_pairs(retained.values())
+    size = _size(problem, retained.values())
     while waiting:
         if (cls := waiting.pop()).index not in closure:
             closure[cls.index] = cls
-            if (n_pairs := n_pairs + int(cls.mask.sum())) > max_size:
+            if (size := size + _size(problem, [cls])) > max_size:
                 return None
             for tie in _ties_by_class(problem).get(cls.index, ()):
                 if id(tie) not in seen_ties:
@@ -182,8 +182,25 @@ def _coupled_classes(
     return closure
 
 
-def _n_pairs(classes: Iterable[PodClass]) -> int:
-    return sum(int(cls.mask.sum()) for cls in classes)
+def _size(problem: Problem, classes: Iterable[PodClass]) -> int:
+    return sum(int(cls.mask.sum()) * _size_per_node(problem, cls) for cls in classes)
+
+
+def _size_per_node(problem: Problem, cls: PodClass) -> int:
+    """Estimate a class's variables on a node from its first: one, or one for each choice of a device kind."""
+    if (devices := problem.devices) is None:
+        return 1
+
+    def n_choices() -> int:
+        node = int(cls.mask.argmax())
+        return sum(
+            len({devices.kind(device).index for device in devices.matching(alternative, node)})
+            for key in devices.private_claims.get(cls.pod, ())
+            for request in devices.spec(key).requests
+            for alternative in request.alternatives
+        )
+
+    return max(problem.memo(f"device choices of pod {cls.pod}", n_choices), 1)
 
 
 def _ties_by_class(problem: Problem) -> dict[int, list[Tie]]:

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import numpy as np
 import pytest
 from support.assertions.plans import OPTIONS, check_bounds_agree
 from support.builders.core import budget, cluster, node, pod
@@ -103,3 +104,13 @@ def test_bounds_hold_for_the_optimal_plan(seed, generator, first_size, monkeypat
     plan = api.solve(snapshot, replace(ALONE, work_limit=0.3))
     set_search_parameters(monkeypatch, small_model=1_200, max_model=500_000)
     check_bounds_agree(snapshot, plan, api.solve(snapshot, OPTIONS))
+
+
+@pytest.mark.parametrize("n_kinds, n_nodes", [(1, 8), (4, 2)])
+def test_a_neighbourhood_has_fewer_nodes_if_they_offer_more_kinds_of_devices(n_kinds, n_nodes):
+    objects = [device_class(), claim("c", request("r", count=2), match="numa"), pod_with_claims("p", "c")]
+    for name in "abcdefghij":
+        objects += [node(name), slice_on(name, *(gpu(f"d{k}", numa=k % n_kinds) for k in range(8)))]
+    problem = build_problem(build_cluster(cluster(*objects)))
+    chosen = PlanByClass(problem, Outcome()).neighbourhood(problem.classes, 8, np.random.default_rng(0))
+    assert len(chosen.nodes) == n_nodes
