@@ -26,15 +26,25 @@ class WaitBound(NamedTuple):
         }
 
 
+def wait_above_bound(mean: float, bound: float, *, is_disrupted: bool, n_left_out: float) -> float | None:
+    """Return a mean wait's distance from the bound; None for a run that evicts or omits a schedulable job."""
+    return None if is_disrupted or n_left_out > 0 else round(mean - bound, 3)
+
+
 def with_distances(runs: Mapping[str, dict[str, Any]]) -> dict[str, dict[str, Any]]:
     """If a summary has a bound, add `waitAboveBoundSeconds` to those that evict no pod and omit no job."""
     bound = next((run["waitBound"] for run in runs.values() if "waitBound" in run), None)
 
     def distance(run: Mapping[str, Any]) -> dict[str, float]:
         jobs, mean = run["jobs"], run["jobs"]["waitSeconds"]["mean"]
-        if bound is None or mean is None or run["evictions"] or jobs["interruptions"]:
+        if bound is None or mean is None:
             return {}
-        applies = jobs["pending"] <= bound["unschedulable"]
-        return {"waitAboveBoundSeconds": round(mean - bound["meanSeconds"], 3)} if applies else {}
+        seconds = wait_above_bound(
+            mean,
+            bound["meanSeconds"],
+            is_disrupted=bool(run["evictions"] or jobs["interruptions"]),
+            n_left_out=jobs["pending"] - bound["unschedulable"],
+        )
+        return {} if seconds is None else {"waitAboveBoundSeconds": seconds}
 
     return {name: run | distance(run) for name, run in runs.items()}

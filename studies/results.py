@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, get_args
 from ..models.inputs.study_file import Scheduler
 from ..models.results.study import ERROR, SIMULATED, SKIPPED
 from ..models.tiers import LEVEL_KINDS, kind_of
+from ..simulation.wait_bound import wait_above_bound
 from .axes import axes_of, with_arguments
 from .measures import ABOVE_BOUND, UNSCHEDULABLE, WAIT_BOUND
 
@@ -132,11 +133,16 @@ def _with_distances(results: list[Result]) -> list[Result]:
 
     def with_distance(result: Result) -> Result:
         source, values = bounded.get((result.first_row.instance, result.first_row.variant)), result.values
-        if source is None or "waitMeanSeconds" not in values or values["evicted"] or values["interruptions"]:
+        if source is None or "waitMeanSeconds" not in values:
             return result
-        if values["pending"] > source.values[UNSCHEDULABLE]:
+        distance = wait_above_bound(
+            values["waitMeanSeconds"],
+            source.values[WAIT_BOUND],
+            is_disrupted=bool(values["evicted"] or values["interruptions"]),
+            n_left_out=values["pending"] - source.values[UNSCHEDULABLE],
+        )
+        if distance is None:
             return result
-        distance = round(values["waitMeanSeconds"] - source.values[WAIT_BOUND], 3)
         row = result.details[0].model_copy(
             update={"tier": ABOVE_BOUND, "sense": "min", "measurement": distance}
         )
