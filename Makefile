@@ -157,7 +157,7 @@ upstream-examples: $(STAMP) ## count the conditional examples in the checkouts i
 report-pictures: compiled ## update the screenshots in docs/report.md (Chromium)
 	PYTHONPATH=tests $(BIN)/python -m support.docs.report_pictures
 
-bench: compiled ## measure everything (resumable) and write docs/benchmarks.md
+bench: compiled ## measure everything (resumable) and write the tables of the manual
 	$(INSTALL) --no-build-isolation --editable '.[bench]'
 	$(BIN)/python -m benchmarks --write --resume
 

@@ -69,7 +69,7 @@ def suggest(
     progress: ProgressCallback | None = None,
     **search: Unpack[Search],
 ) -> Advice[SuggestDocument]:
-    """Find the cheapest change that lets a pod or group run; `search` as in `solve`.
+    """Find the best changes that let a pod or group run; `search` as in `solve`.
 
     Parameters
     ----------

@@ -44,7 +44,7 @@ def class_notes(cluster: Cluster, *, is_slow: bool) -> list[str]:
         names = _handling_each_pod(cluster)
         notes += (
             f"{each} is evaluated for each replica, which is slow; declare its `traits`, such as "
-            "traits=lambda pod: () if it treats replicas equally (docs/reference/plugin-inputs.md#classes)"
+            "traits=lambda pod: () if it treats replicas equally (docs/reference/plugin-inputs.md#traits)"
             for each in ACTIVE
             if each.name in names and not each.traits
         )

@@ -1,4 +1,4 @@
-"""The terminal report of `kubestow suggest`, which finds the cheapest changes that let a pending pod run.
+"""The terminal report of `kubestow suggest`, which finds the best changes that let a pending pod run.
 
 There is one *answer* for each subject: a pod group, or a pod that stands for the pods `alike` it. An answer
 has alternative *suggestions*, and each suggestion is a set of *steps*, such as adding a toleration. `menu` is

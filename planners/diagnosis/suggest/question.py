@@ -1,4 +1,4 @@
-"""The entry point of `suggest`: find the cheapest change that would place a pod or pod group.
+"""The entry point of `suggest`: find the best changes that would place a pod or pod group.
 
 The method has five stages (docs/suggest.md):
 
@@ -94,7 +94,7 @@ def suggest(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
 ) -> SuggestDocument:
-    """Find the cheapest changes after which pods are placed.
+    """Find the best changes after which pods are placed.
 
     Parameters
     ----------
