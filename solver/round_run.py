@@ -20,6 +20,7 @@ from ..framework.build import build_cluster
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..framework.rules.supported import require_supported
+from ..framework.state.state import State
 from ..models.errors import InternalError, Unreplayed, is_interrupt
 from ..models.extensions import blamed
 from ..models.memory import collection_paused
@@ -171,6 +172,7 @@ class RoundRun:
             return None
 
         prepare_cycles(cluster, len(cluster.pending))
+        State.initial(cluster)  # it indexes the devices, which both processes then share
         shared = SharedRound(cluster.snapshot, options, [cluster])
         task = BackgroundTask(_greedy_task, shared, self.end_of_diagnosis if needs_plan else None)
         self.baseline.delegate_to(task)

@@ -99,6 +99,8 @@ class Inventory:
         with bulk_allocation():
             self.devices: tuple[Device, ...] = tuple(self._make_devices())
             self._number_counters()
+        # Only indexing needs these, and they have an entry for each device with a UUID.
+        del self._content_numbers, self._numbers, self._attributes_by_id, self._attribute_by_id
         self._local_slices: dict[int, list[Slice]] = {}  # by node
         self._multi_node_slices: list[Slice] = []
         for slice_ in self._slices:
