@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 
 import click
 
+from ..models.memory import bulk_allocation
 from .group import print_stderr
 from .help import RAW_ARGUMENTS_KEY, shared_option
 from .inputs import write_notes
@@ -119,7 +120,8 @@ class Printing:
         """Write a result to stdout, and its notes to stderr unless loading already reported them."""
         write_notes(cluster.name, (line for line in result.notes if line not in cluster.notes))
         report: Callable[..., RenderableType] = result.report
-        document = result.dump() if self.output in _DOCUMENTS else {}
+        with bulk_allocation():
+            document = result.dump() if self.output in _DOCUMENTS else {}
         self.emit(document, report if view is None else partial(report, view), lambda: names, **layout)
 
     def emit_result(self, result: DocumentModel, report: RenderableType, names: Iterable[str] = ()) -> None:

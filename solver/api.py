@@ -149,23 +149,25 @@ def solve_both_rounds(
     known: Outcome | None = None,
     like: Cluster | None = None,
     follow_up: Callable[[Cluster], Prediction | None] | None = None,
+    explain_optimal: Explainer | None = None,
     explain: Callable[[SolvedRound, SolvedRound], tuple[Plan, Plan]] | None = None,
     propose: Proposer | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
     """Solve a round as `solve_both` does, also returning the cluster and the final states.
 
     `explain` adds the caller's results to both plans. The note about a late run includes its time.
+    `explain_optimal` runs earlier, beside the final bounds, like `explain` of `solve_round`.
     `propose` runs before the search, and the answer is at least as good as its plan.
     """
     with RoundRun(snapshot, options, watch, waited, like=like, follow_up=follow_up) as round_:
         if task := round_.start_greedy(needs_plan=True):
             optimal, greedy = (
-                with_unmet(round_.optimal(progress, known, propose=propose)),
+                with_unmet(round_.optimal(progress, known, explain_optimal, propose)),
                 round_.greedy_from(task),
             )
         else:
             greedy = with_unmet(round_.greedy())
-            optimal = with_unmet(round_.optimal(progress, known, propose=propose))
+            optimal = with_unmet(round_.optimal(progress, known, explain_optimal, propose))
         if explain is not None:
             round_.end_processes()
             optimal_plan, greedy_plan = explain(optimal, greedy)

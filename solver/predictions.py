@@ -32,7 +32,7 @@ DIAGNOSIS: Final = Prediction(0.13)  # the messages of unscheduled pods, from th
 # From the time of a round's output:
 OUTPUT_OF_BOTH_PLANS: Final = Prediction(1.6)
 EXPLAINING: Final = Prediction(0.3)
-PRINTING: Final = Prediction(0.25)  # one plan
+PRINTING: Final = Prediction(0.3)  # one plan
 COMPARING: Final = Prediction(0.75)  # receiving greedy's plan, finding its root causes and comparing it
 SPARING: Final = Prediction(0.75)  # up to three passes that undo violating evictions
 

@@ -83,7 +83,7 @@ def compare(
     harm: list[str] = []
 
     def explain(best: SolvedRound, baseline: SolvedRound) -> tuple[Plan, Plan]:
-        optimal, greedy = with_extra_rights(best), baseline.plan
+        optimal, greedy = best.plan, baseline.plan
         if diagnose and greedy.unschedulable and not optimal.stats.interrupted:
             greedy = greedy.model_copy(update={"pending_causes": diagnose(baseline, optimal)})
         deadline = (
@@ -102,6 +102,7 @@ def compare(
         waited=waited,
         known=start_outcome,
         follow_up=follow_up,
+        explain_optimal=lambda best, _: with_extra_rights(best),
         explain=explain,
         propose=variants.best_plan if variants else None,
     )
