@@ -12,7 +12,7 @@ from .metrics import Metrics
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from .wait_bound import WaitBound
+    from ..models.results.wait_bound import WaitBound
 
 Entry = dict[str, Any]
 

@@ -5,9 +5,9 @@ from typing import Any
 
 from ..framework.queue.clock import SECOND
 from ..models.inputs.scenario import Scenario
+from ..models.results.wait_bound import with_distances
 from .engine import Simulation
 from .job_statistics import job_statistics
-from .wait_bound import with_distances
 
 
 def document_of(scenario: Scenario, runs: Mapping[str, Simulation]) -> dict[str, Any]:

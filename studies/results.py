@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, get_args
 
 from ..models.inputs.study_file import Scheduler
 from ..models.results.study import ERROR, SIMULATED, SKIPPED
+from ..models.results.wait_bound import wait_above_bound
 from ..models.tiers import LEVEL_KINDS, kind_of
-from ..simulation.wait_bound import wait_above_bound
 from .axes import axes_of, with_arguments
 from .measures import ABOVE_BOUND, UNSCHEDULABLE, WAIT_BOUND
 

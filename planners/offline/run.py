@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...models.errors import InternalError
+from ...models.results.wait_bound import TOLERANCE, WaitBound
 from ...simulation.engine import Simulation
 from ...simulation.job_statistics import is_measured, total_wait
-from ...simulation.wait_bound import TOLERANCE, WaitBound
 from ...solver.deadline import monotonic
 from ...solver.schedules.search import best_schedule
 from .dispatcher import Dispatcher, PlannedJob

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from ..models.inputs.scenario import SECOND
+from ..inputs.scenario import SECOND
 
 TOLERANCE: Final = SECOND // 10
 """A mean wait this close to the bound counts as proven. The bound lets the cycles of several jobs overlap."""
