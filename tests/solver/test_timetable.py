@@ -21,7 +21,7 @@ def test_caller_gets_limited_time_after_a_plan_with_violations(violations, outpu
 
 def test_final_bounds_leave_time_to_print_and_compare_the_plans():
     timetable = RoundTimetable(SolveOptions(time_limit=60), lambda: 1, lambda: 8)
-    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(58)
+    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(57.6)
     timetable.n_printed_plans = 2
-    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(50)
+    assert timetable.end_of_waiting(None).at - timetable.start == pytest.approx(49.2)
     assert timetable.end_of_bounds(None) < timetable.end_of_waiting(None)
