@@ -6,18 +6,21 @@ chooses the devices of all other claims.
 
 from __future__ import annotations
 
+from contextlib import suppress
+from itertools import repeat
 from typing import TYPE_CHECKING, Final
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.extended import claim_for, device_backed_resources, served_resources
 from ...framework.dra.index import claim_keys, device_index
+from ...framework.dra.pod_claims import UnusableClaimError
 from ...framework.dra.retrace import why_not_allocatable
-from ...framework.state.moves import Bind, Deallocate, Leave, Mark
+from ...framework.state.moves import Bind, Deallocate, Leave, Mark, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ...models.checkpoints import checkpoint
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
@@ -32,8 +35,30 @@ def apply_moves(
     cluster: Cluster, state: State, moves: Iterable[Move], chosen: Mapping[str, Allocation] = NO_ALLOCATIONS
 ) -> None:
     """Apply moves that are known to be possible."""
-    for move in moves:
-        apply_move(cluster, state, move, chosen)
+    for move, devices in with_devices(cluster, list(moves), chosen):
+        apply_move(cluster, state, move, devices)
+
+
+def with_devices(
+    cluster: Cluster, moves: Sequence[Move], chosen: Mapping[str, Allocation]
+) -> Iterator[tuple[Move, Mapping[str, Allocation]]]:
+    """Pair each move with the chosen devices that hold for it.
+
+    A plan has only the last allocation of a claim. Greedy can bind a pod, evict it, and then allocate its
+    claim again for another pod. The first pod then gets the allocator's choice, as it did in greedy's run.
+    """
+    index = device_index(cluster) if chosen else None
+    if index is None or not (evicted := pods_leaving(moves).intersection(bound_nodes(moves))):
+        return zip(moves, repeat(chosen))
+    used_later: set[str] = set()
+    superseded: set[int] = set()
+    for move in reversed(moves):
+        with suppress(UnusableClaimError):  # the filters reject the binding of such a pod
+            if isinstance(move, Bind):
+                used_later.update(claim.key for claim in index.claims_of(move.pod))
+            elif isinstance(move, Leave) and move.pod in evicted:
+                superseded.update(move.pod for claim in index.claims_of(move.pod) if claim.key in used_later)
+    return ((m, NO_ALLOCATIONS if isinstance(m, Bind) and m.pod in superseded else chosen) for m in moves)
 
 
 def apply_move(

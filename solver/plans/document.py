@@ -32,7 +32,7 @@ from ...models.plan import (
     Unschedulable,
 )
 from ..deadline import NEVER, Deadline, peek_clock
-from .apply import apply_move
+from .apply import apply_move, with_devices
 from .bound import Bound, tiers_of
 from .device_allocations import allocation_documents
 from .nominations import with_roles
@@ -256,10 +256,10 @@ def _skews_at_binding(
     """Return the skew that each binding of `pods` causes, by pod and index in `fallen_back_constraints`."""
     skews: dict[tuple[int, int], int | None] = {}
     state = State.initial(cluster)
-    for move in outcome.moves:
+    for move, devices in with_devices(cluster, outcome.moves, outcome.allocations):
         if isinstance(move, Bind) and move.pod in pods:
             for k, constraint in enumerate(fallen_back_constraints(cluster, move.pod)):
                 counts = domain_counts(cluster, state, move.pod, constraint)
                 skews[move.pod, k] = counts.skew(move.node, 1 if constraint.self_match else 0)
-        apply_move(cluster, state, move, outcome.allocations)
+        apply_move(cluster, state, move, devices)
     return skews

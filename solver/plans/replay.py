@@ -21,7 +21,7 @@ from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.memory import collection_paused
 from ...models.progress import ProgressListener, ignore_progress
-from .apply import apply_move, device_rejection, new_allocations, unallocated_claims
+from .apply import apply_move, device_rejection, new_allocations, unallocated_claims, with_devices
 from .device_allocations import allocation_documents, chosen_devices, device_errors
 from .document import fallbacks_of, limits_of
 from .nominations import derived_roles
@@ -136,11 +136,11 @@ def replay_moves(
     state = State.initial(cluster)
     pending = frozenset(cluster.pending)
     claim_nodes: dict[str, int] = {}
-    for number, move in enumerate(moves):
+    for number, (move, devices) in enumerate(with_devices(cluster, moves, chosen)):
         if number % _STEPS_PER_REPORT == 0:
             listener("replaying: steps", number, len(moves))
         if isinstance(move, Bind):
-            error = _bind(cluster, state, move, chosen, pending, claim_nodes)
+            error = _bind(cluster, state, move, devices, pending, claim_nodes)
         elif not (error := _removal_error(cluster, state, move)):
             apply_move(cluster, state, move, chosen)
         if error:
@@ -156,7 +156,7 @@ def _bind(
     pending: frozenset[int],
     claim_nodes: dict[str, int],
 ) -> str:
-    """Apply a binding and add its chosen claims to `claim_nodes`, or else return why it is invalid."""
+    """Apply a binding and add its newly allocated claims to `claim_nodes`, or return why it is invalid."""
     pod, node = move.pod, move.node
     if pod not in pending or state.node_of.item(pod) >= 0:
         return f"binds {cluster.pods[pod].key}, which is not pending"
@@ -170,7 +170,7 @@ def _bind(
     apply_move(cluster, state, move, chosen)
     if unallocated and state.claims is not None:
         allocated = state.claims.allocations
-        claim_nodes.update((claim, node) for claim in unallocated if claim in chosen and claim in allocated)
+        claim_nodes.update((claim, node) for claim in unallocated if claim in allocated)
     return ""
 
 
