@@ -48,7 +48,7 @@ def test_remedy_of_an_unready_node_follows_the_kubelet_message(message, remedy):
 def test_no_node_is_suggested_while_no_node_has_a_network_plugin(message, adds_node):
     text = str(ks.suggest(snapshot_of([unready("n1", message), bare_pod("web", 100)]), "web", workers=1))
     assert "repair it" in text
-    assert ("one more node" in text) == adds_node
+    assert ("add a node like" in text) == adds_node
 
 
 @pytest.mark.parametrize(
