@@ -34,6 +34,7 @@ from .assignment import (
     within_limit,
 )
 from .counters import blocked_zones, is_in_zones
+from .gang_insertion import overfill_gang
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
 from .repair_moves import draw_target, reduce_overload
 from .search_state import (
@@ -148,6 +149,16 @@ def _repair_step(s: SearchArrays, tier: int) -> None:
         raise_penalty(s, node, d)
 
 
+def _overfill_item(s: SearchArrays, item: int) -> bool:
+    """Put an absent item in regardless of capacity, with its gang. The caller undoes a failure."""
+    if not can_move_alone(s, item):
+        return overfill_gang(s, item)
+    node = least_overloaded_node(s, item)
+    if node != NONE:
+        move(s, item, node, ANY_CARDS)
+    return node != NONE
+
+
 def overfill(s: SearchArrays, items: IntVector, tier: int) -> int:
     """Put absent items on the nodes that they overload least; return how many entered."""
     n_placed = 0
@@ -204,16 +215,12 @@ def insert(s: SearchArrays, item: int, tier: int, patience: int) -> bool:
     If it does not fall, a different plan that is no worse is still committed.
     """
     s.scalars[STEPS] += 1
-    node = least_overloaded_node(s, item) if can_move_alone(s, item) else NONE
-    if node == NONE:
-        return False
     limit_to_current_cost(s)
     s.cost_limit[tier] -= 1  # demand a gain
     # If running pods may move, `MOVED_PODS` is the last tier, which counts them. This insertion may move
     # `EXTRA_MOVES` more of them to make room.
     s.cost_limit[MOVED_PODS] += s.scalars[EXTRA_MOVES]
-    move(s, item, node, ANY_CARDS)
-    if not within_limit(s, tier):
+    if not (_overfill_item(s, item) and within_limit(s, tier)):
         undo_all(s)
         return False
     if repair(s, tier, patience):
