@@ -24,7 +24,7 @@ from .assignment import (
 )
 from .gang_placement import place_gang, place_gang_within
 from .items import domain_list_of, gang_items, gang_of, is_absent, is_victim, random_below, was_pending
-from .pod_placement import place_pod, place_with_ejections, try_node
+from .pod_placement import place_dependants, place_pod, place_with_ejections, try_node
 from .search_state import (
     ANY_CARDS,
     CHAIN_NUMBER,
@@ -155,6 +155,8 @@ def run_chain(s: SearchArrays, item: int, tier: int) -> bool:
         undo_all(s)
         return False
     _place_ejected_pods(s, checkpoint, depth, tier)
+    if was_absent:
+        place_dependants(s, item)
     for k in range(s.scalars[JOURNAL_LENGTH]):
         old_node = s.journal[k, OLD_NODE]
         if old_node != NONE and old_node != s.node[s.journal[k, ITEM]]:

@@ -12,8 +12,9 @@ from __future__ import annotations
 
 from typing import Final
 
-from .assignment import can_move_alone, fits, move, passes_static_filters, undo
-from .counters import blocked_zones, blocking_counter, is_counted_by, is_in_zones
+from .assignment import can_move_alone, fits, move, node_list_index, passes_static_filters, undo
+from .counters import blocked_zones, blocking_counter, find_cell, is_counted_by, is_in_zones
+from .dependants import MAX_DEPENDANTS, MAX_SCANNED_ITEMS, is_single_new_pod, remove_with_dependants
 from .items import (
     first_item,
     gang_of,
@@ -31,11 +32,16 @@ from .search_state import (
     BUDGET,
     CHAIN_NUMBER,
     COLOCATION,
+    COUNTER,
+    DOMAINS,
     EJECTS_PENDING_FREELY,
     HARD,
     ITEM,
     JOURNAL_LENGTH,
     KEY,
+    MATCHES,
+    MATCHING,
+    MINIMUM,
     N_NODE_LISTS,
     N_OVERLOADED,
     NONE,
@@ -43,7 +49,9 @@ from .search_state import (
     PRESENT,
     RULE,
     SEED,
+    SPREAD,
     STEPS,
+    TIER,
     SearchArrays,
 )
 from .supporters import choose_supporter, node_for_supporter, unmet_affinity
@@ -59,9 +67,8 @@ _MAX_FULL_NODES: Final = 8
 _MAX_SCANNED_NODES: Final = 64
 # Testing this many nodes for free capacity counts as one step of the search.
 _NODES_PER_STEP: Final = 256
-# The conflicting pods that one placement may eject, and the items that it looks at to find each.
+# The conflicting pods that one placement may eject.
 _MAX_CONFLICTS: Final = 4
-_MAX_SCANNED_ITEMS: Final = 256
 # The pending pods that one placement may bring along for its affinity.
 _MAX_SUPPORTERS: Final = 4
 # The choice of a pod to eject is randomised by a factor from 16 to 23.
@@ -142,7 +149,7 @@ def _conflicting_item(s: SearchArrays, counter: int, node: int) -> int:
     first = s.counter_items.start[counter]
     count = s.counter_items.start[counter + 1] - first
     start = random_below(s, count)
-    for k in range(min(count, _MAX_SCANNED_ITEMS)):
+    for k in range(min(count, MAX_SCANNED_ITEMS)):
         item = s.counter_items.values[first + (start + k) % count]
         in_domain = not is_absent(s, item) and s.domain[key, s.node[item]] == s.domain[key, node]
         if in_domain and _may_eject(s, item):
@@ -175,7 +182,7 @@ def _force_onto(s: SearchArrays, item: int, node: int) -> bool:
         other = _cheapest_relief(s, node)
         if other == NONE:
             return False
-        remove(s, other)
+        remove_with_dependants(s, other)
     return True
 
 
@@ -339,3 +346,30 @@ def place_pod(s: SearchArrays, item: int, node_list: int, eject: bool, tier: int
     if not placed:
         undo(s, checkpoint)
     return placed
+
+
+def _n_admitted(s: SearchArrays, link: int, node: int) -> int:
+    """Return how many dependants a pod that has just entered a node admits; see `counters_of_class`."""
+    counter = s.counters_of_class.values[link, COUNTER]
+    domain = s.domain[s.counters[counter, KEY], node]
+    if domain < 0 or s.counters[counter, TIER] != HARD or not s.counters_of_class.values[link, MATCHES]:
+        return 0
+    count = s.cells[find_cell(s, counter, domain), MATCHING]
+    if s.counters[counter, RULE] == SPREAD and count == s.counters[counter, MINIMUM]:
+        return int(min(s.counters[counter, DOMAINS] - 1, MAX_DEPENDANTS))
+    return MAX_DEPENDANTS if s.counters[counter, RULE] == AFFINITY and count == 1 else 0
+
+
+def place_dependants(s: SearchArrays, item: int) -> None:
+    """Place the absent dependants of an item that has just entered the plan, for as long as they fit."""
+    cls, eject = s.item_class[item], False
+    for link in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
+        n_left = 0 if is_absent(s, item) else _n_admitted(s, link, s.node[item])
+        counter = s.counters_of_class.values[link, COUNTER]
+        first = s.counter_items.start[counter]
+        for k in range(first, min(s.counter_items.start[counter + 1], first + MAX_SCANNED_ITEMS)):
+            if n_left == 0:
+                break
+            other = s.counter_items.values[k]
+            if is_absent(s, other) and is_single_new_pod(s, other):
+                n_left = n_left - 1 if place_pod(s, other, node_list_index(s, other), eject, HARD) else 0

@@ -34,8 +34,10 @@ from .assignment import (
     within_limit,
 )
 from .counters import blocked_zones, is_in_zones
+from .dependants import remove_with_dependants
 from .gang_insertion import overfill_gang
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
+from .pod_placement import place_dependants
 from .repair_moves import draw_target, reduce_overload
 from .search_state import (
     ANY_CARDS,
@@ -50,7 +52,7 @@ from .search_state import (
     TOTAL_OVERLOAD,
     SearchArrays,
 )
-from .victims import reprieve, restore_victims_on_changed_nodes
+from .victims import remove, reprieve, restore_victims_on_changed_nodes
 
 if TYPE_CHECKING:
     from .tables import IntVector
@@ -156,6 +158,7 @@ def _overfill_item(s: SearchArrays, item: int) -> bool:
     node = least_overloaded_node(s, item)
     if node != NONE:
         move(s, item, node, ANY_CARDS)
+        place_dependants(s, item)
     return node != NONE
 
 
@@ -239,15 +242,22 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     the item is put back on a newly chosen node.
     """
     s.scalars[STEPS] += 1
-    if is_absent(s, item) or (other != item and not is_absent(s, other)) or not can_move_alone(s, item):
+    if is_absent(s, item) or (other != item and not is_absent(s, other)):
         return False
     limit_to_current_cost(s)
     s.totals[MAX_FOOTPRINT_CHANGE] = -_MIN_FOOTPRINT_GAIN  # for `is_no_worse`
-    move(s, item, NONE, ANY_CARDS)
-    node = _cheapest_node(s, other) if can_move_alone(s, other) else NONE
-    if node == NONE:
-        undo_all(s)
-        return False
-    move(s, other, node, ANY_CARDS)
-    promising = s.totals[FOOTPRINT_CHANGE] < 0 and within_limit(s, tier)
+    if other == item:
+        remove(s, item)
+    else:
+        remove_with_dependants(s, item)
+    if can_move_alone(s, other):
+        node = _cheapest_node(s, other)
+        has_entered = node != NONE
+        if has_entered:
+            move(s, other, node, ANY_CARDS)
+    else:
+        has_entered = overfill_gang(s, other)
+    if has_entered and other != item and s.totals[FOOTPRINT_CHANGE] < 0:
+        place_dependants(s, other)
+    promising = has_entered and s.totals[FOOTPRINT_CHANGE] < 0 and within_limit(s, tier)
     return commit_or_undo(s, promising and repair(s, tier, patience) and is_no_worse(s, tier))

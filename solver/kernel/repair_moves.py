@@ -30,6 +30,7 @@ from .assignment import (
     undo,
     within_limit,
 )
+from .dependants import remove_with_dependants
 from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
 from .search_state import (
     ANY_CARDS,
@@ -72,7 +73,7 @@ def _may_stay_absent(s: SearchArrays, item: int) -> bool:
     An item's `peer_group` is the tier in which its absence costs. Such a search gives all its items the last
     tier, `len(s.cost) - 1`.
     """
-    return bool(s.peer_group[item] < len(s.cost) - 1) and can_move_alone(s, item)
+    return bool(s.peer_group[item] < len(s.cost) - 1)
 
 
 def _may_exchange(s: SearchArrays, item: int, entering: int, tier: int) -> bool:
@@ -99,8 +100,19 @@ def _try_moves(s: SearchArrays, item: int, node: int, other: int, other_node: in
     move(s, item, node, ANY_CARDS)
     if other != NONE:
         move(s, other, other_node, ANY_CARDS)
+    return _keep_if_valid(s, item, checkpoint, tier)
+
+
+def _try_removal(s: SearchArrays, item: int, tier: int) -> bool:
+    """Take an item out of the plan with its gang and its dependants, unless that breaks a rule or limit."""
+    checkpoint = clear_journal(s)
+    remove_with_dependants(s, item)
+    return _keep_if_valid(s, item, checkpoint, tier)
+
+
+def _keep_if_valid(s: SearchArrays, item: int, checkpoint: int, tier: int) -> bool:
     valid = within_limit(s, tier)
-    if valid and node == NONE and not was_pending(s, item):  # an eviction
+    if valid and is_absent(s, item) and not was_pending(s, item):  # an eviction
         valid = has_preemptor(s, item, top_priority(s, s.initial_node[item]))
     if not valid:
         undo(s, checkpoint)
@@ -293,8 +305,8 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
         return False
     removal_change = overload_change(s, source, NONE, item)
     may_be_absent = _may_stay_absent(s, item)
-    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_moves(s, item, NONE, NONE, NONE, tier):
-        return True  # the item has simply left the plan
+    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_removal(s, item, tier):
+        return True
     best_change = _MIN_GAIN * removal_change
     node = swapped = NONE
     if not is_victim(s, item):
@@ -303,7 +315,7 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
             best_change, smaller = _best_close_swap(s, item, d, removal_change, best_change)
             if smaller != NONE:
                 node, swapped = s.node[smaller], smaller
-    if may_be_absent and best_change > removal_change:
+    if may_be_absent and can_move_alone(s, item) and best_change > removal_change:
         entering, entering_node = _best_exchange(s, item, d, removal_change, best_change, tier)
         if entering != NONE:
             return _try_moves(s, item, NONE, entering, entering_node, tier)
