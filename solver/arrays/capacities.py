@@ -109,7 +109,8 @@ def _resources(problem: Problem) -> Iterator[_Dimension]:
     )
 
 
-def _classes_with_volumes(problem: Problem) -> list[PodClass]:
+def classes_with_volumes(problem: Problem) -> list[PodClass]:
+    """Return the pending classes whose pods have volumes."""
     pods = uses_of(problem.cluster).pods
     return [cls for cls in problem.classes if cls.pods[0] in pods]
 
@@ -120,7 +121,7 @@ def _attachments(problem: Problem) -> Iterator[_Dimension]:
         return
     attachments = attachments_of(problem.cluster)
     has_volumes, victims = with_volumes(problem.cluster), problem.victim_table.pods
-    classes = problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, _classes_with_volumes(problem))
+    classes = problem.classes_filtered_by(names.NODE_VOLUME_LIMITS, classes_with_volumes(problem))
     for driver, limits in attachments.limits.items():
         demand = [0] * len(problem.classes)
         for cls in with_checkpoints(classes):
@@ -142,7 +143,7 @@ def _static_volumes(problem: Problem) -> Iterator[_Dimension]:
     """Yield a dimension for each set of PersistentVolumes that claims without dynamic provisioning match."""
     cluster = problem.cluster
     claims: dict[VolumeRequirements, Counter[int]] = {}
-    for cls in with_checkpoints(_classes_with_volumes(problem)):
+    for cls in with_checkpoints(classes_with_volumes(problem)):
         for claim in open_claims(problem, cls):
             # A verdict is nonzero on the nodes where no volume can be provisioned.
             if not claim.shared and provisioning_verdicts(cluster, claim.requirements).all():

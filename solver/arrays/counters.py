@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 import numpy as np
 
 from ...encoders.topology_spread import spread_groups
+from ...encoders.volume_binding import open_claims
 from ...framework.definitions import names
 from ...framework.index.ports import HostPort, conflict
 from ...framework.rules.affinity import (
@@ -28,6 +29,9 @@ from ...framework.rules.affinity import (
     required_anti_affinity,
 )
 from ...framework.rules.spread import fallen_back_constraints, hard_constraints
+from ...framework.volumes.unbound_volumes import unbound_volumes_of
+from ...models.checkpoints import with_checkpoints
+from .capacities import classes_with_volumes
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
@@ -155,6 +159,17 @@ def follower_counters(problem: Problem, leaders: Mapping[int, int]) -> Iterator[
         assert problem.devices is not None
         necessary = problem.classes[leader].pod in problem.devices.exchangeable_leaders
         yield DomainCounter(Rule.AFFINITY, NODE_KEY, 0, [followers], [leader], _NO_NODES, necessary=necessary)
+
+
+def shared_volume_counters(problem: Problem) -> Iterator[DomainCounter]:
+    """Keep the users of a claim on one node if its volume must be provisioned; the first selects the node."""
+    users: dict[str, set[int]] = defaultdict(set)
+    for cls in with_checkpoints(classes_with_volumes(problem)):
+        for claim in (claim for claim in open_claims(problem, cls) if claim.shared):
+            if not unbound_volumes_of(problem.cluster).matching_volumes_by_group(claim.requirements):
+                users[claim.key].add(cls.index)
+    for classes in users.values():
+        yield DomainCounter(Rule.COLOCATION, NODE_KEY, 0, (), sorted(classes), _NO_NODES, necessary=False)
 
 
 class _Pods(NamedTuple):

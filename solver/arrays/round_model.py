@@ -10,6 +10,7 @@ from ...models.memory import bulk_allocation
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from .costs import build_costs
+from .counters import shared_volume_counters
 from .domain_limits import with_domain_limits
 from .model import ArrayModel, build_model
 
@@ -33,7 +34,8 @@ def array_model(problem: Problem) -> ArrayModel | None:
             return None
         empty_plan = evaluate_outcome(cluster, Outcome(), end=problem.state)
         names = [name for name in empty_plan.by_name() if name not in custom_tiers(cluster)]
-        model = replace(build_model(problem, build_costs(problem, names)), is_round=True)
+        model = build_model(problem, build_costs(problem, names))
+        model = replace(model, counters=[*model.counters, *shared_volume_counters(problem)], is_round=True)
         model = with_domain_limits(model)
         largest_amount = max(model.capacity.max(initial=0), model.demand.max(initial=0))
         return model if largest_amount < _MAX_AMOUNT else None
