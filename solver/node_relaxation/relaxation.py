@@ -75,7 +75,8 @@ _MAX_UNSOLVED_ITERATIONS: Final = 12
 # The bound lags if it may still rise by this share of its distance from the plan, within some iterations.
 _LAG: Final = 0.25
 _LAG_ITERATIONS: Final = 12
-# With fewer node types, local search is as quick as rounding the linear form.
+# With fewer node types, local search is as quick as rounding the linear form. Those with cards do not count,
+# since the linear form only adds up their cards, and repairing that takes longer than a search.
 _MIN_ROUNDED_TYPES: Final = 500
 
 
@@ -220,7 +221,7 @@ class NodeRelaxation:
                 prices = search.linear.capacity_prices(self.model.demand.shape[1])
                 if search.estimate > self._unavoidable_cost(given) and prices.any():
                     self._capacity_prices[len(given)] = prices
-                    if self.program.n_types >= _MIN_ROUNDED_TYPES:
+                    if np.count_nonzero(self.program.bins.n_cards == 0) >= _MIN_ROUNDED_TYPES:
                         search.rounded = search.linear.rounded()
         return True
 
