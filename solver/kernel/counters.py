@@ -184,16 +184,41 @@ def blocks_domain(s: SearchArrays, link: int, domain: int) -> bool:
     return excess_of(s, counter, new_matching, new_carriers) > excess_of(s, counter, matching, carriers)
 
 
-def blocked_zones(s: SearchArrays, cls: int) -> tuple[int, int]:
-    """Return a key with few domains, and as bits some that a hard constraint closes to a new pod of a class.
+def _blocks_move(s: SearchArrays, link: int, source: int, domain: int) -> bool:
+    """Like `blocks_domain`, for a pod from the node `source` or `NONE`. Leaving that may lower a minimum."""
+    counter = s.counters_of_class.values[link, COUNTER]
+    own_domain = NONE if source == NONE else s.domain[s.counters[counter, KEY], source]
+    if domain == own_domain:
+        return False
+    if blocks_domain(s, link, domain):
+        return True
+    is_hard_spread = s.counters[counter, RULE] == SPREAD and s.counters[counter, TIER] == HARD
+    if own_domain < 0 or not is_hard_spread or s.counters[counter, DOMAINS] > _MAX_ZONES:
+        return False
+    own_count = s.cells[find_cell(s, counter, own_domain), MATCHING]
+    is_counted = s.counters_of_class.values[link, MATCHES] > s.counters_of_class.values[link, IS_LATE]
+    if not (is_counted and 0 < own_count == s.counters[counter, MINIMUM]):
+        return False
+    for other in range(s.counters[counter, DOMAINS]):
+        cell, entering = find_cell(s, counter, other), int(other == domain)
+        carriers = s.cells[cell, CARRIERS] + entering * s.counters_of_class.values[link, CARRIES]
+        # One more pod stands for the lower minimum.
+        if excess_of(s, counter, s.cells[cell, MATCHING] - s.cells[cell, LATE] + entering + 1, carriers):
+            return True
+    return False
 
-    After a zone is lost, spread blocks thousands of pods everywhere. With this, a scan skips nodes cheaply.
+
+def blocked_zones(s: SearchArrays, cls: int, source: int) -> tuple[int, int]:
+    """Return a key with few domains, and as bits some that a hard constraint closes to a pod of a class.
+
+    The pod comes from the node `source`, or is new if that is `NONE`. After a zone is lost, spread blocks
+    thousands of pods everywhere. With this, a scan skips nodes cheaply.
     """
     for link in range(s.counters_of_class.start[cls], s.counters_of_class.start[cls + 1]):
         counter, zones = s.counters_of_class.values[link, COUNTER], 0
         if s.counters[counter, TIER] == HARD and s.counters[counter, DOMAINS] <= _MAX_ZONES:
             for domain in range(s.counters[counter, DOMAINS]):
-                zones |= int(blocks_domain(s, link, domain)) << (domain + 1)  # bit 0 is for no domain
+                zones |= int(_blocks_move(s, link, source, domain)) << (domain + 1)  # bit 0 is for no domain
         if zones:
             return int(s.counters[counter, KEY]), zones
     return NO_KEY, 0
@@ -215,8 +240,6 @@ def blocking_counter(s: SearchArrays, cls: int, source: int, node: int, leaving:
         domain = s.domain[s.counters[counter, KEY], node]
         if domain < 0 or s.counters[counter, TIER] > tier:
             continue
-        if source != NONE and domain == s.domain[s.counters[counter, KEY], source]:
-            continue
-        if blocks_domain(s, k, domain) and (leaving == NONE or not is_counted_by(s, leaving, counter)):
+        if _blocks_move(s, k, source, domain) and (leaving == NONE or not is_counted_by(s, leaving, counter)):
             return int(counter)
     return NONE

@@ -1,4 +1,4 @@
-"""Take a pod out, or put it in, together with the new pods that depend on it.
+"""Take a pod out together with the new pods that depend on it. `pod_placement` puts them in.
 
 Under hard spread, a pod in the domain with the fewest replicas admits a replica in each of the others. Under
 affinity, a pod admits those that require it. These are its *dependants*. They are on other nodes, so a move

@@ -280,7 +280,7 @@ def best_fit(s: SearchArrays, item: int, node_list: int, tier: int) -> int:
     count = list_length(s, node_list)
     start = random_below(s, count)
     best, best_slack = NONE, FAILED
-    key, zones = blocked_zones(s, cls)
+    key, zones = blocked_zones(s, cls, NONE)
     n_compared = 0
     for k in range(count):
         node = listed_node(s, node_list, start + k)
@@ -312,10 +312,14 @@ def _cheapest_full_node(s: SearchArrays, item: int, node_list: int, start: int) 
     count = list_length(s, node_list)
     best, best_price, best_seed = NONE, FAILED, 0
     n_compared = 0
+    key, zones = blocked_zones(s, s.item_class[item], NONE)
     for k in range(min(count, _MAX_SCANNED_NODES)):
         node = (
             random_node(s, node_list) if count > _MAX_SCANNED_NODES else listed_node(s, node_list, start + k)
         )
+        has_draws_to_spare = count > _MAX_SCANNED_NODES and k < _MAX_SCANNED_NODES // 2
+        if has_draws_to_spare and is_in_zones(s, node, key, zones):
+            continue  # there it could only replace one of its replicas
         if n_compared < _MAX_FULL_NODES and passes_static_filters(s, item, node):
             n_compared += 1
             seed = s.scalars[SEED]
@@ -367,9 +371,11 @@ def place_dependants(s: SearchArrays, item: int) -> None:
         n_left = 0 if is_absent(s, item) else _n_admitted(s, link, s.node[item])
         counter = s.counters_of_class.values[link, COUNTER]
         first = s.counter_items.start[counter]
-        for k in range(first, min(s.counter_items.start[counter + 1], first + MAX_SCANNED_ITEMS)):
+        count = s.counter_items.start[counter + 1] - first
+        start = random_below(s, count) if n_left else 0
+        for k in range(min(count, MAX_SCANNED_ITEMS)):
             if n_left == 0:
                 break
-            other = s.counter_items.values[k]
+            other = s.counter_items.values[first + (start + k) % count]
             if is_absent(s, other) and is_single_new_pod(s, other):
                 n_left = n_left - 1 if place_pod(s, other, node_list_index(s, other), eject, HARD) else 0

@@ -38,7 +38,7 @@ from .dependants import remove_with_dependants
 from .gang_insertion import overfill_gang
 from .items import class_on, is_absent, is_victim, list_length, listed_node, random_below
 from .pod_placement import place_dependants
-from .repair_moves import draw_target, reduce_overload
+from .repair_moves import draw_open_target, reduce_overload
 from .search_state import (
     ANY_CARDS,
     EXTRA_MOVES,
@@ -84,7 +84,7 @@ def least_overloaded_node(s: SearchArrays, item: int) -> int:
     start = random_below(s, count)
     best, best_change = NONE, 1e300
     n_compared = 0
-    key, zones = blocked_zones(s, s.class_when_moved[item])
+    key, zones = blocked_zones(s, s.class_when_moved[item], NONE)
     for k in range(count):
         node = listed_node(s, node_list, start + k)
         if (k + 1) % _NODES_PER_STEP == 0:
@@ -109,9 +109,10 @@ def _cheapest_node(s: SearchArrays, item: int) -> int:
     node_list, cls = node_list_index(s, item), s.item_class[item]
     n_resources = s.first_card  # the dimensions after the resources are shared devices
     best, best_price = NONE, 1e300
+    key, zones = blocked_zones(s, cls, NONE)
     for _ in range(_REPLACEMENT_NODES):
         resource = random_below(s, n_resources)
-        node = draw_target(s, node_list, resource)  # prefers nodes with much of that resource free
+        node = draw_open_target(s, node_list, resource, key, zones)
         price = _OVERLOAD_WEIGHT * overload_change(s, node, cls, NONE)
         for d in range(n_resources):
             price += s.dual_price[node, d] * s.demand[cls, d]
@@ -239,7 +240,7 @@ def replace(s: SearchArrays, item: int, other: int, tier: int, patience: int) ->
     """Take the present `item` out and put the absent `other` in; return whether that was committed.
 
     It is committed if it lowers the cost, or keeps the cost and lowers the footprint. If `other` is `item`,
-    the item is put back on a newly chosen node.
+    the item is put back on a newly chosen node. Gangs and dependants follow both.
     """
     s.scalars[STEPS] += 1
     if is_absent(s, item) or (other != item and not is_absent(s, other)):

@@ -4,7 +4,7 @@ An *item* is a pod that the search decides on, and it is *absent* if it is on no
 
 - *relocation*: a pod goes to another node;
 - *swap*: two pods trade their nodes;
-- *exchange*: a present item leaves the plan, and an absent one enters.
+- *exchange*: a present item leaves the plan, and an absent one enters, each with its `dependants`.
 
 A move's *change* is its effect on the overload penalty and the footprint (`repair`), so lower is better.
 `removal_change`, a negative number, is the change if the item just left its node. A move whose change is
@@ -30,8 +30,10 @@ from .assignment import (
     undo,
     within_limit,
 )
+from .counters import blocked_zones, is_in_zones
 from .dependants import remove_with_dependants
 from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
+from .pod_placement import place_dependants
 from .search_state import (
     ANY_CARDS,
     BUDGET,
@@ -49,6 +51,8 @@ from .victims import has_preemptor, top_priority
 # The nodes that one step compares for a relocation or swap, and the absent items for an exchange.
 _TARGET_NODES: Final = 24
 _ENTERING_ITEMS: Final = 8
+# The further draws for a target in a zone that the pod may use.
+_ZONE_DRAWS: Final = 8
 # It compares no further node once choosing devices has cost this many steps.
 _MAX_DEVICE_STEPS: Final = 2
 # Slightly smaller items that one step compares, for a swap and for an exchange.
@@ -88,29 +92,30 @@ def _may_exchange(s: SearchArrays, item: int, entering: int, tier: int) -> bool:
     return affordable
 
 
-def _try_moves(s: SearchArrays, item: int, node: int, other: int, other_node: int, tier: int) -> bool:
-    """Move `item` to `node`, and `other` to `other_node`; change nothing if that breaks a rule or limit.
-
-    `node` is `NONE` if the item leaves the plan, and `other` is `NONE` if no second item moves.
-    """
-    checkpoint = clear_journal(s)
+def _try_relocation(s: SearchArrays, item: int, node: int, swapped: int, tier: int) -> bool:
+    """Move an item to a node, and `swapped`, unless it is `NONE`, to the item's node."""
+    checkpoint, source = clear_journal(s), s.node[item]
     has_shared_devices = s.first_card < s.free.shape[1]
-    if other != NONE and not is_absent(s, other) and has_shared_devices:
-        move(s, other, NONE, ANY_CARDS)  # frees its devices before the item chooses some
+    if swapped != NONE and has_shared_devices:
+        move(s, swapped, NONE, ANY_CARDS)  # frees its devices before the item chooses some
     move(s, item, node, ANY_CARDS)
-    if other != NONE:
-        move(s, other, other_node, ANY_CARDS)
+    if swapped != NONE:
+        move(s, swapped, source, ANY_CARDS)
     return _keep_if_valid(s, item, checkpoint, tier)
 
 
-def _try_removal(s: SearchArrays, item: int, tier: int) -> bool:
-    """Take an item out of the plan with its gang and its dependants, unless that breaks a rule or limit."""
+def _try_exchange(s: SearchArrays, item: int, entering: int, node: int, tier: int) -> bool:
+    """Take an item out, and put `entering` on a node unless it is `NONE`. Their dependants follow them."""
     checkpoint = clear_journal(s)
     remove_with_dependants(s, item)
+    if entering != NONE and can_move_alone(s, entering):
+        move(s, entering, node, ANY_CARDS)
+        place_dependants(s, entering)
     return _keep_if_valid(s, item, checkpoint, tier)
 
 
 def _keep_if_valid(s: SearchArrays, item: int, checkpoint: int, tier: int) -> bool:
+    """Undo an item's move, which began at a checkpoint, if it breaks a rule or limit."""
     valid = within_limit(s, tier)
     if valid and is_absent(s, item) and not was_pending(s, item):  # an eviction
         valid = has_preemptor(s, item, top_priority(s, s.initial_node[item]))
@@ -119,7 +124,7 @@ def _keep_if_valid(s: SearchArrays, item: int, checkpoint: int, tier: int) -> bo
     return valid
 
 
-def draw_target(s: SearchArrays, node_list: int, d: int) -> int:
+def _draw_target(s: SearchArrays, node_list: int, d: int) -> int:
     """Draw one of the `wasteful_nodes`, or a node of a list with a bias to free capacity in a dimension."""
     if s.wasteful_nodes[0] != NONE and random_below(s, 2):
         return int(s.wasteful_nodes[random_below(s, len(s.wasteful_nodes))])
@@ -130,6 +135,16 @@ def draw_target(s: SearchArrays, node_list: int, d: int) -> int:
         if s.open[node] and (s.free[node, d] > s.free[best, d] or not s.open[best]):
             best = node
     return best
+
+
+def draw_open_target(s: SearchArrays, node_list: int, d: int, key: int, zones: int) -> int:
+    """Draw a target outside some `blocked_zones`, if a few draws find one."""
+    node = _draw_target(s, node_list, d)
+    for _ in range(_ZONE_DRAWS):
+        if not is_in_zones(s, node, key, zones):
+            break
+        node = random_node(s, node_list)  # a bias to free capacity would avoid a scarce zone
+    return node
 
 
 def _draw_entering(s: SearchArrays, item: int) -> int:
@@ -212,8 +227,9 @@ def _best_relocation(s: SearchArrays, item: int, d: int, removal_change: float) 
         if change < best_change:
             best_change, best_node = change, source
     last_step = s.scalars[STEPS] + _MAX_DEVICE_STEPS
+    key, zones = blocked_zones(s, s.class_when_moved[item], source)
     for _ in range(_TARGET_NODES):
-        node = draw_target(s, node_list, s.total_of[s.layout[source], d])
+        node = draw_open_target(s, node_list, s.total_of[s.layout[source], d], key, zones)
         if node == source or not passes_static_filters(s, item, node):
             continue
         cls = class_on(s, item, node)
@@ -287,7 +303,7 @@ def _best_exchange(
         elif random_below(s, 2):
             node = source
         else:
-            node = draw_target(s, node_list_index(s, entering), s.total_of[s.layout[source], d])
+            node = _draw_target(s, node_list_index(s, entering), s.total_of[s.layout[source], d])
         if node == source:
             change = overload_change(s, source, s.item_class[entering], item)
         else:
@@ -305,7 +321,7 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
         return False
     removal_change = overload_change(s, source, NONE, item)
     may_be_absent = _may_stay_absent(s, item)
-    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_removal(s, item, tier):
+    if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_exchange(s, item, NONE, NONE, tier):
         return True
     best_change = _MIN_GAIN * removal_change
     node = swapped = NONE
@@ -317,6 +333,6 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
                 node, swapped = s.node[smaller], smaller
     if may_be_absent and can_move_alone(s, item) and best_change > removal_change:
         entering, entering_node = _best_exchange(s, item, d, removal_change, best_change, tier)
-        if entering != NONE:
-            return _try_moves(s, item, NONE, entering, entering_node, tier)
-    return node != NONE and _try_moves(s, item, node, swapped, source, tier)
+        if entering != NONE and _try_exchange(s, item, entering, entering_node, tier):
+            return True
+    return node != NONE and _try_relocation(s, item, node, swapped, tier)
