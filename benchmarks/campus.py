@@ -3,16 +3,17 @@
 from functools import partial
 from typing import Any
 
-import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
 from kubestow.models.plan import Plan
 from kubestow.models.tiers import kind_of, level_tier
 from kubestow.planners.first_attempt import after_first_attempt
+from kubestow.solver.api import SolveOptions, solve_both_rounds
 
+from .gaps import WIDE_GAP_COLUMNS, second_search
 from .gate.campus import campus_cluster
 from .gate.drivers import driver_cluster
 from .gate.inference.cluster import inference_cluster
-from .registry import BenchSpec, Column, register
+from .registry import BenchSpec, Column, FurtherTable, register
 from .rights import placed_by_priority
 
 
@@ -20,12 +21,14 @@ def _total(plan: Plan, kind: str) -> int:
     return sum(tier.value for tier in plan.tiers if kind_of(tier.name) == kind)
 
 
-def measure(nodes: int, seconds: float, shape: str = "campus") -> dict[str, Any]:
+def measure(
+    nodes: int, seconds: float, shape: str = "campus", *, searches_again: bool = False
+) -> dict[str, Any]:
     generators = {"campus": campus_cluster, "inference": inference_cluster}
     generate = generators.get(shape) or partial(driver_cluster, shape=shape)
     cluster = after_first_attempt(snapshot_of(generate(1, n_nodes=nodes)))
-    comparison = ks.compare(cluster, time_limit=seconds).comparison
-    greedy, optimal = comparison.greedy, comparison.optimal
+    solved, baseline = solve_both_rounds(cluster, SolveOptions(time_limit=seconds))
+    greedy, optimal = baseline.plan, solved.plan
     pending = sum(not pod.spec.node_name for pod in cluster.pods)
     gap = sum(abs(tier.value - (tier.bound or 0)) for tier in optimal.tiers if level_tier(tier.name))
     return {
@@ -34,6 +37,8 @@ def measure(nodes: int, seconds: float, shape: str = "campus") -> dict[str, Any]
         "optimal": placed_by_priority(optimal),
         **{kind: f"{_total(greedy, kind)} / {_total(optimal, kind)}" for kind in ("violations", "evicted")},
         "gap": gap / pending,
+        "took": optimal.stats.wall_seconds,
+        **(second_search(cluster, solved, seconds) if searches_again else {}),
     }
 
 
@@ -42,7 +47,7 @@ CAMPUS = register(
         name="campus",
         title="All five constraints at once",
         description=(
-            "`compare` on a generated campus of seed 1, with topology spread, `minDomains`, rack gangs, "
+            "A generated campus of seed 1, with topology spread, `minDomains`, rack gangs, "
             "shared GPUs and guarded PDBs.\nPlaced pods are listed by priority, highest first. The *pod gap* "
             "is the sum of the gaps of all placement, violation and\neviction tiers, as a share of the "
             "pending pods. It varies between runs."
@@ -53,7 +58,7 @@ CAMPUS = register(
         columns=(
             Column("nodes", "{nodes:,}"),
             Column("pending", "{pending:,}"),
-            Column("limit, s", "{seconds:g}"),
+            Column("time, s", "{took:.0f} of {seconds:g}"),
             Column("greedy", "{greedy}"),
             Column("kubestow", "{optimal}"),
             Column("violations, greedy / kubestow", "{violations}"),
@@ -81,12 +86,17 @@ DRIVERS = register(
                 "nic": [200],
                 "two-capacities": [200],
                 "mixed": [1000],
-                "inference": [100, 1000],
+                "inference": [30, 100, 300, 1000],
             }.items()
             for nodes in sizes
         ),
         quick_cases=({"shape": "nic", "nodes": 2, "seconds": 0.3},),
-        measure=measure,
+        measure=partial(measure, searches_again=True),
         columns=(Column("shape", "{shape}"), *CAMPUS.columns),
+        further_table=FurtherTable(
+            "A [second search](#contested-clusters) tells whether the plan or the bound is weak.",
+            WIDE_GAP_COLUMNS,
+            only_with="wide_tier",
+        ),
     )
 )

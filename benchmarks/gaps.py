@@ -5,7 +5,9 @@ from typing import Any, Final
 import kubestow as ks
 from kubestow.instances.generators.fleet.shapes import SHAPES
 from kubestow.models.plan import Plan, Tier
+from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import SolveOptions, solve_greedy, solve_round
+from kubestow.solver.plans.outcome import SolvedRound
 
 from .registry import BenchSpec, Column, FurtherTable, register
 
@@ -47,6 +49,21 @@ def _value_and_bound(tier: Tier) -> str:
     return f"{tier.value:,} (no bound)" if tier.bound is None else f"{tier.value:,} ({tier.bound:,})"
 
 
+def second_search(snapshot: Snapshot, solved: SolvedRound, seconds: float) -> dict[str, str]:
+    """Search again down to a plan's first tier with a wide gap, if any, and return the cells for that."""
+    plan = solved.plan
+    if (tier := next(filter(has_wide_gap, plan.tiers), None)) is None:
+        return {}
+    position = plan.tiers.index(tier)
+    options = SolveOptions(time_limit=seconds, tiers=position + 1, seed=1)
+    longer = solve_round(snapshot, options, known=solved.outcome, like=solved.cluster).plan
+    return {
+        "wide_tier": tier.name,
+        "wide_value": _value_and_bound(tier),
+        "side": weak_side(plan, longer, position),
+    }
+
+
 def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     if shape in SHAPES:
         snapshot = ks.generate("fleet", 0, nodes=nodes, shape=shape).snapshot
@@ -55,18 +72,16 @@ def measure(shape: str, nodes: int, seconds: float) -> dict[str, Any]:
     solved = solve_round(snapshot, SolveOptions(time_limit=seconds))
     plan = solved.plan
     row: dict[str, Any] = {"took": plan.stats.wall_seconds, "mark": " ✓" * (plan.status == "OPTIMAL")}
-    row |= compare_with_greedy(plan, solve_greedy(snapshot))
-    if tier := next(filter(has_wide_gap, plan.tiers), None):
-        position = plan.tiers.index(tier)
-        options = SolveOptions(time_limit=seconds, tiers=position + 1, seed=1)
-        longer = solve_round(snapshot, options, known=solved.outcome, like=solved.cluster).plan
-        row |= {
-            "wide_tier": tier.name,
-            "wide_value": _value_and_bound(tier),
-            "side": weak_side(plan, longer, position),
-        }
-    return row
+    return row | compare_with_greedy(plan, solve_greedy(snapshot)) | second_search(snapshot, solved, seconds)
 
+
+WIDE_GAP_COLUMNS: Final = (
+    Column("shape", "{shape}"),
+    Column("nodes", "{nodes:,}"),
+    Column("first tier with a wide gap", "`{wide_tier}`"),
+    Column("kubestow (bound)", "{wide_value}"),
+    Column("with more time", "{side}"),
+)
 
 GAPS = register(
     BenchSpec(
@@ -97,13 +112,7 @@ victims of all tiers.""",
 These rounds keep a wide gap: more than one pod, and over 1 % for placements or 5 % for violations and
 evictions. For the last column, a second search of the same length starts from the plan, with another seed
 and without the lower tiers.""",
-            (
-                Column("shape", "{shape}"),
-                Column("nodes", "{nodes:,}"),
-                Column("first tier with a wide gap", "`{wide_tier}`"),
-                Column("kubestow (bound)", "{wide_value}"),
-                Column("with more time", "{side}"),
-            ),
+            WIDE_GAP_COLUMNS,
             only_with="wide_tier",
         ),
     )

@@ -104,13 +104,15 @@ def _volume_limits(round_: Round) -> None:
     _volume_claims(round_, "attached", _DRIVER)
 
 
-def _local_volumes(round_: Round) -> None:
-    spec = {"storageClassName": "local", "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}}
+def _local_volumes(round_: Round, name: str = "local", users: int = 1) -> None:
+    spec = {"storageClassName": name, "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}}
     for number, node in enumerate(round_.rng.choices(round_.nodes, k=len(round_.nodes))):
         term = {"matchExpressions": [{"key": HOST, "operator": "In", "values": [name_of(node)]}]}
         own = {"local": {"path": "/disk"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
-        round_.add("v1", "PersistentVolume", f"disk-{number}", spec=spec | own, status={"phase": "Available"})
-    _volume_claims(round_, "local", "kubernetes.io/no-provisioner")
+        round_.add(
+            "v1", "PersistentVolume", f"{name}-{number}", spec=spec | own, status={"phase": "Available"}
+        )
+    _volume_claims(round_, name, "kubernetes.io/no-provisioner", users)
 
 
 def _quotas(round_: Round) -> None:
@@ -147,6 +149,7 @@ CONSTRAINTS: Final[dict[str, Callable[[Round], None]]] = {
     "quotas": _quotas,
     "volume-limits": _volume_limits,
     "local-volumes": _local_volumes,
+    "shared-local-volumes": partial(_local_volumes, name="shared-local", users=2),
     "shared-volumes": partial(_volume_claims, name="shared", provisioner="files.example.com", users=2),
     "single-pod-volumes": partial(
         _volume_claims, name="single", provisioner="files.example.com", users=2, mode="ReadWriteOncePod"

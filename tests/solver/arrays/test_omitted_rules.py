@@ -40,5 +40,5 @@ def test_array_methods_prove_a_linear_rule_and_agree_with_cp_sat(first_tiers, ru
 
 @pytest.mark.slow
 def test_local_search_beats_greedy_under_a_rule_that_only_the_filters_know(first_tiers):
-    greedy, local = first_tiers("shared-volumes", 100, ["local-search"])
+    greedy, local = first_tiers("shared-local-volumes", 100, ["local-search"])
     assert local.value > greedy.value
