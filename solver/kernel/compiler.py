@@ -29,6 +29,7 @@ from . import (
     card_entries,
     card_search,
     chains,
+    colocated_pods,
     counters,
     dependants,
     device_options,
@@ -74,6 +75,7 @@ NOT_COMPILABLE: Final = "Numba is disabled or cannot be imported, so the search 
 _MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
     search: (
         items,
+        colocated_pods,
         counters,
         preferences,
         dependants,

@@ -30,6 +30,7 @@ from .assignment import (
     undo,
     within_limit,
 )
+from .colocated_pods import colocating_counter, relocate_together
 from .counters import blocked_zones, is_in_zones
 from .dependants import remove_with_dependants
 from .items import class_on, first_item, is_absent, is_item, is_victim, random_below, random_node, was_pending
@@ -102,6 +103,18 @@ def _try_relocation(s: SearchArrays, item: int, node: int, swapped: int, tier: i
     if swapped != NONE:
         move(s, swapped, source, ANY_CARDS)
     return _keep_if_valid(s, item, checkpoint, tier)
+
+
+def _try_relocating_together(s: SearchArrays, item: int, tier: int) -> bool:
+    """Move a new pod with the pods that must share its node, if there are any."""
+    counter = colocating_counter(s, item) if was_pending(s, item) else NONE
+    if counter == NONE:
+        return False
+    checkpoint = clear_journal(s)
+    if relocate_together(s, item, counter) and within_limit(s, tier):
+        return True
+    undo(s, checkpoint)
+    return False
 
 
 def _try_exchange(s: SearchArrays, item: int, entering: int, node: int, tier: int) -> bool:
@@ -322,6 +335,8 @@ def reduce_overload(s: SearchArrays, source: int, d: int, tier: int) -> bool:
     removal_change = overload_change(s, source, NONE, item)
     may_be_absent = _may_stay_absent(s, item)
     if may_be_absent and _may_exchange(s, item, NONE, tier) and _try_exchange(s, item, NONE, NONE, tier):
+        return True
+    if _try_relocating_together(s, item, tier):
         return True
     best_change = _MIN_GAIN * removal_change
     node = swapped = NONE

@@ -103,3 +103,10 @@ def test_users_of_an_unprovisioned_volume_share_a_node():
     local = Search(cluster(ZONES, PROVISIONING_CLASS, claim("data", storage="make"), users))
     local.run(search.FILL, "user")
     assert local.present() == {"user": 1}
+
+
+def test_users_of_a_volume_move_together_to_a_node_that_holds_all():
+    nodes, users = [node("a", cpu="2"), node("b", cpu="3")], replica("user", 1).claim("data").times(3)
+    local = Search(cluster(nodes, PROVISIONING_CLASS, claim("data", storage="make"), users), user=[0, 0])
+    local.run(search.INSERT, "user")
+    assert local.state.node.tolist() == [1, 1, 1]
