@@ -82,6 +82,7 @@ ALLOWED_IMPORTS = {
     ("api.legacy", "encoders.volume_binding"): "a function of an earlier release",
     ("planners.packing.aggregate.pools", "encoders.topology_spread"): "groups pods by spread constraint",
     ("solver.arrays.capacities", "encoders.volume_binding"): "the local volumes that claims compete for",
+    ("solver.arrays.counters", "encoders.volume_binding"): "keeps the users of an unbound claim together",
     ("solver.arrays.model", "encoders.inter_pod_affinity"): "the classes that can never bind",
     ("solver.arrays.costs", "encoders.eviction"): "the budgets that can bind",
     ("solver.proofs.known_rules", "encoders.inter_pod_affinity"): "the verifier lacks deadlocked classes",
