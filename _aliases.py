@@ -14,6 +14,7 @@ MOVED: Final[dict[str, str]] = {
     "planners.spare_core": "solver.spare_core",
     "planners.timetable": "solver.timetable",
     "solver.round_timetable": "solver.round_clock",
+    "solver.predictions": "solver.timetable",
     "solver.baseline_run": "solver.round_run",
     "commands.suites": "api.suites",
     "solver.polish.finishing": "solver.finishing",

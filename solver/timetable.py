@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final, Self, TypeVar
 
 from ..models.notes import Note
 from ..models.progress import REPLACEMENTS_PHASE
-from . import predictions
 from .deadline import Deadline, OutOfTime, monotonic, peek_clock
 from .lateness import LATE_SECONDS, ShortLimitNotice, clearly_exceeds, sufficient_limit
 from .work import is_metering
@@ -31,6 +30,17 @@ _QUICK_SECONDS: Final = 1.5
 # The share of the time limit for the cost of preferences, and its seconds even if no time is left.
 _PREFERENCE_SHARE: Final = 0.05
 _MIN_PREFERENCE_SECONDS: Final = 0.1
+# Indexing its replacements, a first plan, its replay and the output.
+_PASSES_PER_ROUND_OF_MOVES: Final = 4
+
+
+def pass_seconds(indexing_seconds: float, share_of_pods: float = 1.0) -> float:
+    """Return the time of one pass over a planner's plan, which places a share of the round's pods.
+
+    Ordering, replaying and printing a plan are each a pass. It reads the indexed cluster, which takes half of
+    the measured time of indexing, and spends as long on each placed pod as indexing did.
+    """
+    return (0.5 + share_of_pods) * indexing_seconds
 
 
 def is_quick(seconds: float) -> bool:
@@ -59,7 +69,7 @@ class Timetable:
     end : Deadline
         When the answer must have been printed.
     indexing_seconds : float
-        The time that indexing the round took, from which the other steps are predicted.
+        The time that indexing the round took, which is the measure of the other steps (`pass_seconds`).
     """
 
     def __init__(self, time_limit: float, *, is_timed: bool = True, outer_limit: float | None = None) -> None:
@@ -126,7 +136,7 @@ class Timetable:
         def watch(phase: str, done: int = 0, total: int = 0) -> None:
             listener(phase, done, total)
             if phase == REPLACEMENTS_PHASE and not self._stage_seconds:
-                self.warn_unless_time_for(predictions.MOVES_ANSWER.seconds(self.elapsed))
+                self.warn_unless_time_for(_PASSES_PER_ROUND_OF_MOVES * pass_seconds(self.elapsed))
 
         return watch
 

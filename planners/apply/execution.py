@@ -26,11 +26,10 @@ from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
 from ...models.results.rebalance import Rebalance
-from ...solver import predictions
 from ...solver.cycle_loops import prepare_cycles
 from ...solver.deadline import NEVER, Deadline, OutOfTime
 from ...solver.spare_core import SpareCoreTask, is_worth_forking
-from ...solver.timetable import at_least_quick, is_quick
+from ...solver.timetable import at_least_quick, is_quick, pass_seconds
 from ..check.move_answers import emptied_nodes, move_cluster_for_steps, with_later_uncordons, with_purchases
 from ..disruption.moves.replay import changes_of, replay_changes
 from ..node_conditions import hazards_without_steering
@@ -91,7 +90,7 @@ def execution_in_time(
         deadline = at_least_quick(deadline)
     prepare_cycles(planned.cluster, n_bindings)
     forked = is_worth_forking(options, n_bindings)
-    indexing_seconds = predictions.REINDEXING.seconds(timetable.indexing_seconds)
+    indexing_seconds = pass_seconds(timetable.indexing_seconds, 0)
     may_index = is_quick(indexing_seconds) or indexing_seconds <= deadline.remaining
     with collection_paused():
         return build_execution(answer, snapshot, planned, deadline, forked=forked, may_index=may_index)

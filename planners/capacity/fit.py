@@ -28,7 +28,6 @@ from ...models import tiers
 from ...models.errors import Unreplayed, is_interrupt
 from ...models.progress import ignore_progress
 from ...models.results.fit import Fit, FitNode, Fitting
-from ...solver import predictions
 from ...solver.api import solve_both_rounds
 from ...solver.deadline import monotonic, peek_clock
 from ...solver.greedy_pace import GreedyPace
@@ -78,6 +77,9 @@ _MIN_PODS: Final = 256
 
 # In a round, a copy costs as much time as so many running pods.
 _COPY_COST: Final = 6
+
+# A solved round takes at least so many times as long as greedy alone.
+_ROUND_COST: Final = 2
 
 # The time limit, in seconds, of a search that starts after the deadline.
 _INSTANT: Final = 1e-6
@@ -348,11 +350,11 @@ def _beyond_greedy(
             growth = 1 + _COPY_COST * (n_beyond - n_copies) / (len(snapshot.pods) + _COPY_COST * n_copies)
             if (
                 n_beyond > n_copies + FIRST_COPIES
-                and timetable.end.remaining >= predictions.ROUND_OF_COPIES.seconds(growth * seconds)
+                and timetable.end.remaining >= _ROUND_COST * growth * seconds
             ):
                 return n_beyond
         may_stop = n_copies * template.size >= _MIN_PODS
-        if may_stop and timetable.end.remaining < predictions.ROUND_OF_DOUBLED_COPIES.seconds(seconds):
+        if may_stop and timetable.end.remaining < (1 + _ROUND_COST) * 2 * seconds:  # greedy, then the round
             return n_copies
         n_copies *= 2
     return max_copies

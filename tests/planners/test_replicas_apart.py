@@ -25,7 +25,7 @@ from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.check.moves import check_moves
 from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.rebalance import api as rebalance_api
-from kubestow.planners.disruption.rebalance import local_method
+from kubestow.planners.disruption.rebalance import final_passes, local_method
 from kubestow.planners.disruption.rebalance.api import rebalance
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.reports.changes.drain import drain_report
@@ -33,7 +33,6 @@ from kubestow.reports.changes.provision import provision_report
 from kubestow.reports.changes.rebalance import rebalance_report
 from kubestow.reports.rounds.comparison import comparison_report
 from kubestow.reports.terminal.view import View
-from kubestow.solver import predictions
 from kubestow.solver.arrays.counters import Rule
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.kernel import search as search_kernel
@@ -264,7 +263,7 @@ def nodes_of_unequal_size():
 @pytest.fixture
 def no_time_for_final_passes(monkeypatch):
     """Plan as on the largest rounds, where only the first placement of local search is ordered in time."""
-    monkeypatch.setattr(predictions, "FINAL_PASS", predictions.Prediction(0, 1e9))
+    monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 1e9)
     monkeypatch.setattr(local_method, "_FEW_PODS", 0)
     for module in (rebalance_api, consolidation_search):
         monkeypatch.setattr(module, "baseline_deadline", lambda *_, forked: Deadline(-1.0))

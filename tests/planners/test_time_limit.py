@@ -134,7 +134,7 @@ def test_warning_is_taken_back_if_a_later_estimate_fits():
 @pytest.mark.parametrize("has_time", [True, False])
 def test_report_claims_a_search_for_separate_replicas_only_if_there_was_one(monkeypatch, has_time):
     if not has_time:
-        monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
+        monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
     snapshot = cluster(pod("web").owned("ReplicaSet/web").req(cpu="1").times(2))
     answer = consolidate(snapshot, one_group(), apply_changes, options=OPTIONS)
     lines = [getattr(line, "plain", "") for line in consolidation_report(answer).renderables]
@@ -228,7 +228,7 @@ def test_consolidation_headline_counts_the_pending_pods():
 
 
 def test_final_passes_that_do_not_fit_are_noted(monkeypatch):
-    monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
+    monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2 * OPTIONS.time_limit)
     monkeypatch.setattr(final_passes, "in_batches", pytest.fail)
     (note,) = api.rebalance(half_empty(), FREE_NODES, OPTIONS).notes
     assert "preferences" in note
@@ -344,7 +344,7 @@ def test_drain_without_time_warns_early_and_keeps_its_first_order():
         options = replace(OPTIONS, time_limit=10)
         answer = drain(half_empty(), ["n0"], DrainOptions(), options, watch=slow_indexing)
     assert (answer.verdict, answer.stats.verified) == ("possible", True)
-    assert remarks == {"too little time for this input: --time-limit 150 would do"}
+    assert remarks == {"too little time for this input: --time-limit 170 would do"}
     assert "no time to apply the pods' preferences" in answer.notes[0]
     assert "exceeded: indexing 30.0 s" in answer.notes[1]
     assert answer.notes[1].endswith("raise the limit to 150 s")
@@ -494,7 +494,7 @@ def test_consolidation_places_the_pending_pods_without_baseline_or_search(monkey
 def test_large_first_plan_of_a_consolidation_separates_replicas_before_the_search(monkeypatch):
     monkeypatch.setattr(consolidation_search, "methods", lambda *_: [])
     monkeypatch.setattr(consolidation_search, "baseline_deadline", lambda *_, forked: PAST)
-    monkeypatch.setattr(final_passes, "_pass_seconds", lambda *_: 2)
+    monkeypatch.setattr(final_passes, "_final_pass_seconds", lambda *_: 2)
     monkeypatch.setattr("kubestow.planners.capacity.consolidate.answer.polished", lambda state, _: state.best)
     workloads = (pod(name).owned(f"ReplicaSet/{name}").req(cpu="1").times(2) for name in ("web", "api"))
     answer = consolidate(cluster(*workloads), one_group(), apply_changes, options=OPTIONS)

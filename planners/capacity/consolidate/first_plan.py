@@ -8,9 +8,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....solver import predictions
 from ....solver.deadline import Deadline, monotonic
-from ....solver.timetable import at_least_quick, is_quick, preference_seconds
+from ....solver.timetable import at_least_quick, is_quick, pass_seconds, preference_seconds
 from ...disruption.rebalance.final_passes import (
     end_of_plan_without_moves,
     may_miss_final_passes,
@@ -32,7 +31,7 @@ def autoscaler_estimate(state: ConsolidationState, timetable: Timetable) -> Esti
     provisioning, start = state.provisioning, monotonic()
     if not (provisioning.pending and provisioning.catalogue.offers):
         return Estimate(state.limits.minimum, {}, is_finished=True)
-    plan_seconds = predictions.ESTIMATED_PLAN.seconds(state.trial_seconds)
+    plan_seconds = pass_seconds(state.trial_seconds)
     deadline = end_of_plan_without_moves(timetable).reserving(plan_seconds)
     estimator = Estimator(provisioning, sample_offers(provisioning), state.limits)
     state.announce_step("autoscaler scale-up (price)")

@@ -19,13 +19,12 @@ from typing import TYPE_CHECKING, Final
 
 from ....models import tiers
 from ....models.progress import ignore_progress
-from ....solver import predictions
 from ....solver.deadline import Deadline, monotonic
 from ....solver.plans.bound import Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import Method
 from ....solver.spare_core import SpareCoreTask, is_worth_forking
-from ....solver.timetable import UNFINISHED, at_least_quick
+from ....solver.timetable import UNFINISHED, at_least_quick, pass_seconds
 from ...disruption.rebalance.baseline import baseline_deadline
 from ...disruption.rebalance.final_passes import early_preference_seconds, output_seconds, search_seconds
 from ...packing.aggregate.relaxation import AggregateMethod
@@ -140,7 +139,7 @@ def _first_state(
     unchanged = PurchasePlan.of(round_, moves=())
     timetable.indexing_seconds = trial_seconds = timetable.elapsed - start
     timetable.expect(
-        first_plan_seconds=predictions.FIRST_MOVES.seconds(trial_seconds),
+        first_plan_seconds=pass_seconds(trial_seconds),
         output_seconds=output_seconds(unchanged.purchase_round.move_round, trial_seconds),
     )
     seconds = search_seconds(timetable) - timetable.elapsed
@@ -196,9 +195,7 @@ class AggregateBounds(AggregateMethod):
         """
         state = self.state
         if state.first_bounds is not None:  # waiting pays only if there is time to try their purchase
-            steps = predictions.FIRST_BOUNDS, predictions.FURTHER_ROUND, predictions.FIRST_MOVES
-            # The first bounds started with the first round.
-            seconds = sum(step.seconds(state.trial_seconds) for step in steps) - state.trial_seconds
+            seconds = state.trial_seconds + pass_seconds(state.trial_seconds)  # its round and a first plan
             return state.first_bounds.is_ready or state.deadline.remaining > seconds
         if (
             self._needs_time_for_sample
@@ -289,10 +286,10 @@ class PurchaseMoves(Method):
         """Search the moves after one purchase."""
         state, trial_seconds = self.state, self.state.trial_seconds
         counts = self._purchases.pop(0) if self._purchases else state.best_purchase
-        first_plan_seconds = predictions.FIRST_MOVES.seconds(trial_seconds)
+        first_plan_seconds = pass_seconds(trial_seconds)
         remaining = state.deadline.remaining
         if counts not in state.plan_by_purchase:
-            remaining -= predictions.FURTHER_ROUND.seconds(trial_seconds)
+            remaining -= pass_seconds(trial_seconds, 0)  # its round reuses the replacements of the first
             if remaining < first_plan_seconds:
                 return True  # the best purchase, whose round is built, may still get a turn
         seconds = max(_PURCHASE_SHARE * remaining, _TRIALS_PER_PURCHASE * trial_seconds)

@@ -17,9 +17,8 @@ from ....models.results.provision import (
     Purchase,
     UnsteeredPurchase,
 )
-from ....solver import predictions
 from ....solver.options import SolveOptions
-from ....solver.timetable import Timetable
+from ....solver.timetable import Timetable, pass_seconds
 from ...assumptions import assumption_about, purchase_assumptions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
@@ -153,7 +152,7 @@ def _document(
         refusals = timetable.if_time(
             "say why further nodes would not help",
             lambda: tuple(offer_rejections(provisioning, best, max_price)),
-            predictions.OFFER_REJECTIONS.seconds(timetable.indexing_seconds),
+            pass_seconds(timetable.indexing_seconds, 0),
             timetable.end,
         )
     unsteered = None

@@ -23,7 +23,6 @@ from math import inf
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ....framework.rules.affinity import required_affinity
-from ....solver import predictions
 from ....solver.deadline import NEVER, Deadline, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
@@ -31,7 +30,7 @@ from ....solver.plans.bound import Bound, Source
 from ....solver.search.params import DEFAULT
 from ....solver.search.scheduler import schedule
 from ....solver.spare_core import SpareCoreTask
-from ....solver.timetable import Timetable
+from ....solver.timetable import Timetable, pass_seconds
 from ....solver.work import is_metering
 from ...interruption import Interruption
 from ...packing.priced_model import NEW_NODES_TIER
@@ -73,6 +72,8 @@ _MIN_UNSTEERED_SECONDS: Final = 1.0
 # The time that local search, and the first bound, may each take after the deadline.
 _EXTRA_SECONDS: Final = 2.0
 _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
+# Solving the round of a purchase spends as long on a pending pod as indexing does on so many running ones.
+_PENDING_POD_COST: Final = 11
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
 _HURRIED_SHARE: Final = 0.15
@@ -209,14 +210,11 @@ def _predicted_times(supply: Supply, timetable: Timetable, deadline: Deadline) -
     """Predict the steps from the time that indexing has taken."""
     timetable.indexing_seconds = seconds = timetable.elapsed
     share = supply.n_pods / len(supply.sample.problem.cluster.pods)
-    greedy_seconds = predictions.PURCHASE_WITH_GREEDY.seconds(seconds, share)
+    greedy_seconds = pass_seconds(seconds, _PENDING_POD_COST * share)
     is_hurried = greedy_seconds > max(_HURRIED_SECONDS, _HURRIED_SHARE * deadline.remaining)
-    timetable.expect(
-        first_plan_seconds=greedy_seconds, output_seconds=predictions.PURCHASE_OUTPUT.seconds(seconds, share)
-    )
-    replay_seconds = predictions.PURCHASE_WITH_BINDINGS.seconds(seconds, share)
-    end = deadline.reserving(replay_seconds + timetable.output_seconds) if is_hurried else deadline
-    trial_seconds = replay_seconds / TRIALS_PER_CANDIDATE
+    timetable.expect(first_plan_seconds=greedy_seconds, output_seconds=seconds)
+    end = deadline.reserving(greedy_seconds + timetable.output_seconds) if is_hurried else deadline
+    trial_seconds = greedy_seconds / TRIALS_PER_CANDIDATE
     return _StepTimes(is_hurried, end, greedy_seconds, trial_seconds, timetable.output_seconds)
 
 

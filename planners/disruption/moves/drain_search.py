@@ -17,13 +17,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....models.results.rebalance import APPLYING_PREFERENCES
-from ....solver import predictions
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.cycle_loops import prepare_cycles
 from ....solver.deadline import peek_clock
 from ....solver.greedy_pace import GreedyPace
 from ....solver.spare_core import SpareCoreTask, is_worth_forking
-from ....solver.timetable import UNFINISHED, at_least_quick, preference_seconds
+from ....solver.timetable import UNFINISHED, at_least_quick, pass_seconds, preference_seconds
 from ...interruption import SPENT_SHARE, Interruption
 from .companions import MAX_EXHAUSTIVE_PODS, CompanionSearch
 from .drain_steps import check_drained, drain_error
@@ -87,25 +86,22 @@ class DrainSearch:
     ) -> None:
         self.task, self._snapshot, self._timetable, self._watch = task, snapshot, timetable, watch
         indexing_seconds = timetable.indexing_seconds = timetable.elapsed
-        self._moved_share = share = len(task.pods) / max(len(snapshot.pods), 1)
+        seconds = pass_seconds(indexing_seconds, len(task.pods) / max(len(snapshot.pods), 1))
         self._forks = is_worth_forking(options, len(task.pods)) and len(task.pods) >= _MIN_FORKED_PODS
-        # A forked replay runs beside the output.
-        self._replay_seconds = (
-            0.0 if self._forks else predictions.DRAIN_REPLAY.seconds(indexing_seconds, share)
-        )
-        # `_first_order` measures this.
-        self._greedy_seconds = predictions.DRAIN_ORDER.seconds(indexing_seconds, share)
+        self._greedy_seconds = seconds  # until `_first_order` has measured it
         self.expected_seconds = indexing_seconds + self._order_seconds
-        timetable.expect(
-            first_plan_seconds=self._order_seconds,
-            output_seconds=predictions.DRAIN_OUTPUT.seconds(indexing_seconds, share),
-        )
+        timetable.expect(first_plan_seconds=self._order_seconds, output_seconds=seconds)
         self.solver = DrainSolver(options, timetable.before_output, progress)
         self.interrupted = self.timed_out = False
         self._replayed: Sequence[Change] | None = None
         self.changes: Sequence[Change] | None = None
         self.obstacles: tuple[Obstacle, ...] = ()
         self._has_reordered = False
+
+    @property
+    def _replay_seconds(self) -> float:
+        """The time for a replay, which tries no alternatives. A forked one runs beside the output."""
+        return 0.0 if self._forks else self._greedy_seconds / 3
 
     @property
     def _order_seconds(self) -> float:
@@ -176,10 +172,7 @@ class DrainSearch:
             # A workload has an outage while none of its replicas is ready.
             replicas = self.task.move_cluster.rules.allowances.replicas
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
-            seconds = predictions.DRAIN_PREFERENCES.seconds(
-                self._timetable.indexing_seconds, self._moved_share
-            )
-            if self._timetable.has_time(APPLYING_PREFERENCES, seconds):
+            if self._timetable.has_time(APPLYING_PREFERENCES, self._greedy_seconds):
                 seconds = preference_seconds(self._timetable.time_limit)
                 self.changes = with_preferred_targets(self.task, self.changes, seconds)
 

@@ -18,13 +18,12 @@ from ....models.plan import Stats, Tier
 from ....models.progress import FINISHING_PHASE, ProgressListener, ignore_progress
 from ....models.results.rebalance import FrontPoint, Rebalance
 from ....models.tiers import SCORES
-from ....solver import predictions
 from ....solver.backends.interrupts import run_to_the_end
 from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
 from ....solver.plans.bound import tiers_of
 from ....solver.spare_core import SpareCoreTask, is_worth_forking
-from ....solver.timetable import UNFINISHED, Timetable, preference_seconds
+from ....solver.timetable import UNFINISHED, Timetable, pass_seconds, preference_seconds
 from ...assumptions import template_conditions
 from ...certificates.node_choice.prover import with_certificates
 from ...certificates.node_choice.veto import TRIAL_SECONDS, Proposal
@@ -158,7 +157,7 @@ def _index(
         problem = build_problem(round_.cluster, listener, round_.mobility)
     timetable.indexing_seconds = seconds = timetable.elapsed
     timetable.expect(
-        first_plan_seconds=predictions.FIRST_MOVES.seconds(seconds),
+        first_plan_seconds=pass_seconds(seconds),
         output_seconds=output_seconds(round_, seconds),
     )
     return round_, problem

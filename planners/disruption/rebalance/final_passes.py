@@ -9,8 +9,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from ....models.results.rebalance import APPLYING_PREFERENCES
-from ....solver import predictions
-from ....solver.timetable import is_quick, preference_seconds
+from ....solver.timetable import is_quick, pass_seconds, preference_seconds
 from .decoding import in_batches
 from .separation import separated
 from .soft_constraints import with_soft_constraints
@@ -33,12 +32,12 @@ def output_seconds(round_: MoveRound, indexing_seconds: float) -> float:
     """Estimate the time for describing and printing the answer of a round."""
     n_pods = len(round_.cluster.pending)
     n_placed = n_pods - len(round_.mobility.replacement_by_pod) + round_.mobility.max_moves
-    return predictions.MOVES_OUTPUT.seconds(indexing_seconds, min(n_placed / max(n_pods, 1), 1))
+    return pass_seconds(indexing_seconds, min(n_placed / max(n_pods, 1), 1))
 
 
 def end_of_plan_without_moves(timetable: Timetable) -> Deadline:
     """Return when a plan that moves no pod must be complete. Its output takes the least time."""
-    return timetable.end.reserving(predictions.MOVES_OUTPUT.seconds(timetable.indexing_seconds))
+    return timetable.end.reserving(pass_seconds(timetable.indexing_seconds, 0))
 
 
 def search_seconds(timetable: Timetable) -> float:
@@ -49,16 +48,14 @@ def search_seconds(timetable: Timetable) -> float:
 
 def early_preference_seconds(timetable: Timetable) -> float:
     """Return the time for the preferences of each placement in the search; 0 if a final pass applies them."""
-    has_final_pass = _reserve_for_passes(timetable) or is_quick(
-        predictions.FINAL_PASS.seconds(timetable.indexing_seconds, 1)
-    )
+    has_final_pass = _reserve_for_passes(timetable) or is_quick(_final_pass_seconds(timetable))
     return 0.0 if has_final_pass else preference_seconds(timetable.time_limit)
 
 
 def _reserve_for_passes(timetable: Timetable) -> float:
     """Return the time that the search leaves for the final passes; 0 if they would take too much of it."""
     limit = timetable.time_limit
-    seconds = predictions.FINAL_PASS.seconds(timetable.indexing_seconds, 1) + preference_seconds(limit)
+    seconds = _final_pass_seconds(timetable) + preference_seconds(limit)
     return seconds if timetable.output_seconds + seconds <= _MAX_RESERVE_SHARE * limit else 0.0
 
 
@@ -83,7 +80,7 @@ def _edited(
     purpose: str, search: Callable[[], Outcome], problem: Problem, plan: Outcome, timetable: Timetable
 ) -> Outcome:
     """Return the result of a pass, or the same plan if the pass would leave no time for `reordered`."""
-    seconds = _pass_seconds(problem, plan, timetable)
+    seconds = _final_pass_seconds(timetable, _placed_share(problem, plan))
     deadline = timetable.before_output.reserving(seconds if plan.victims else 0)
     return timetable.if_time(purpose, search, seconds, deadline) or plan
 
@@ -95,7 +92,7 @@ def reordered(problem: Problem, plan: Outcome, timetable: Timetable) -> Outcome:
     better = timetable.if_time(
         "look for an order with fewer outages and batches",
         lambda: in_batches(problem, plan),
-        _pass_seconds(problem, plan, timetable),
+        _final_pass_seconds(timetable, _placed_share(problem, plan)),
         timetable.before_output,
     )
     return better or plan
@@ -103,9 +100,12 @@ def reordered(problem: Problem, plan: Outcome, timetable: Timetable) -> Outcome:
 
 def may_miss_final_passes(problem: Problem, plan: Outcome, timetable: Timetable) -> bool:
     """Whether a plan is so large that a late run would omit them."""
-    return not is_quick(_pass_seconds(problem, plan, timetable))
+    return not is_quick(_final_pass_seconds(timetable, _placed_share(problem, plan)))
 
 
-def _pass_seconds(problem: Problem, plan: Outcome, timetable: Timetable) -> float:
-    placed_share = len(plan.placed) / max(len(problem.cluster.pending), 1)
-    return predictions.FINAL_PASS.seconds(timetable.indexing_seconds, placed_share)
+def _placed_share(problem: Problem, plan: Outcome) -> float:
+    return len(plan.placed) / max(len(problem.cluster.pending), 1)
+
+
+def _final_pass_seconds(timetable: Timetable, placed_share: float = 1.0) -> float:
+    return pass_seconds(timetable.indexing_seconds, placed_share)

@@ -25,12 +25,12 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....models import tiers
-from ....solver import predictions
 from ....solver.arrays.model import OUT
 from ....solver.deadline import Deadline, OutOfTime, monotonic
 from ....solver.kernel import search as search_kernel
 from ....solver.kernel.compiler import load_kernel
 from ....solver.search.scheduler import Method, search_lock_released
+from ....solver.timetable import pass_seconds
 from .local_search import MoveLocalSearch
 from .node_choice import PACKING_GOALS, is_modelled
 from .soft_constraints import preferred_nodes
@@ -54,6 +54,8 @@ _FIRST_TURN_SECONDS: Final = 0.25
 _SECONDS_PER_POD: Final = 1e-4
 # The time that is reserved for building the last plan, as a multiple of the time that the previous one took.
 _PLANNING_RESERVE: Final = 1.5
+# Ordering passes over each move this often. A plan that is cut short frees far fewer nodes.
+_ORDERING_PASSES: Final = 4
 # With at most this many pods, CP-SAT goes first, and the first placement does not wait for the kernel.
 _FEW_PODS: Final = 150
 
@@ -91,7 +93,7 @@ class LocalMoves(Method):
         placement = self._search.placement
         moved_share = int(np.count_nonzero(placement.node != placement.origin)) / self._n_pods
         state = self.state
-        expected_seconds = predictions.ORDERING_MOVES.seconds(state.indexing_seconds, moved_share)
+        expected_seconds = pass_seconds(state.indexing_seconds, _ORDERING_PASSES * moved_share)
         return _PLANNING_RESERVE * expected_seconds + state.preference_seconds
 
     def is_urgent(self, tier: int) -> bool:
