@@ -224,9 +224,10 @@ class SteeredRun:
         if not victims or not self.pdb_tracker.within_limits(victims):
             return False
         state = self._without(victims)
-        return self._commit(
-            state, victims, nodes or _nodes_of(cycle) or _nodes_of(self._schedule(state, group))
-        )
+        if self._commit(state, victims, nodes or _nodes_of(cycle)):
+            return True
+        # A group that preempts as one nominates only the members that fit already. Its next cycle places all.
+        return not nodes and self._commit(state, victims, _nodes_of(self._schedule(state, group)))
 
     def _evictions(self, victims: Iterable[int]) -> list[Move]:
         marks = [Mark(victim) for victim in victims if not self._cluster.pods[victim].terminating]

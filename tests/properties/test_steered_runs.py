@@ -25,8 +25,10 @@ import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.framework.state.state import State
 from kubestow.models.eviction_limits import EvictionLimits
+from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan
 from kubestow.planners.check.plans import check_plan
+from kubestow.planners.comparison import greedy_variants
 from kubestow.planners.comparison.compare import compare
 from kubestow.planners.comparison.greedy_variants import _variants
 from kubestow.solver.api import solve, solve_round
@@ -148,14 +150,22 @@ def test_gang_that_has_started_in_a_run_preempts_no_further():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(few=3, full=30))
-def test_plan_is_no_worse_than_a_variant_of_greedy_however_short_the_search(seed):
+def test_plan_is_no_worse_than_a_variant_of_greedy_however_short_the_search(seed, monkeypatch):
+    monkeypatch.setattr(greedy_variants, "_SHARE", 1e6)  # so that all of them run
     snapshot = replace(small(seed), limits=HELD)
     comparison = compare(snapshot, replace(OPTIONS, work_limit=0.3), with_variants=True)
-    runs = comparison.greedy_variants.runs if comparison.greedy_variants else ()
-    tiers = comparison.optimal.tiers
-    variants = [
-        tuple(run.values[tier.name] * (-1 if tier.sense == "max" else 1) for tier in tiers)
-        for run in runs
-        if run.admissible
-    ]
-    assert tuple(comparison.optimal.vector()) <= min([tuple(comparison.greedy.vector()), *variants])
+    indexed = build_cluster(snapshot)
+    outcomes = [greedy_outcome(changed)[0] for _, changed in _variants(indexed, OPTIONS.seed)]
+    costs = [evaluate_outcome(indexed, outcome).costs for outcome in outcomes if outcome.admissible]
+    assert tuple(comparison.optimal.vector()) <= min(costs)
+
+
+def test_run_places_a_gang_that_preempts_as_one_although_its_driver_fits_already():
+    driver, worker = (pod(name).priority(10).member("train") for name in ("driver", "worker"))
+    nodes = node("small", cpu="1"), node("large", cpu="4"), pod("old").req(cpu="4").on("large")
+    members = driver.req(cpu="1").created(1), worker.req(cpu="4")
+    snapshot = cluster(*nodes, group("train", gang=2, priority=10), *members)
+    indexed = build_cluster(replace(snapshot, kube_version=KubeVersion.V1_36))
+    run = SteeredRun(indexed, Guide({}))
+    run.complete(indexed.pending)
+    assert (len(run.placed), len(run.victims)) == (2, 1)
