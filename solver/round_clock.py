@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Final
 
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import has_spare_core
-from .timetable import Timetable, preference_seconds
+from .timetable import Timetable, pass_seconds, preference_seconds
 from .work import is_metering, metering
 
 if TYPE_CHECKING:
@@ -28,8 +28,8 @@ if TYPE_CHECKING:
 
 #: The share of a work limit for the steps after the search, and the most time for a note.
 OPTIONAL_SHARE: Final = 0.1
-# A finish passes a plan's steps through the filters this often: twice for its roles, and twice to replay it.
-_PASSES_PER_FINISH: Final = 4
+# A finish passes a plan's steps through the filters this often: for its roles, and twice to replay it.
+_PASSES_PER_FINISH: Final = 3
 # The most of the limit for the analyses, and for all steps after the search.
 _MAX_ANALYSIS_SHARE: Final = 0.2
 _MAX_RESERVED_SHARE: Final = 0.5
@@ -49,15 +49,20 @@ class RoundClock(Timetable):
         self.options = options
         self.measured_finish: float | None = None
         self.replay_seconds = 0.0  # of the latest pass of a plan through the filters
+        self.encoding_seconds = 0.0  # to group the pods into classes, if that precedes the search
         self.analysis_finishes: Sequence[float] = ()
         self._work_done = 0.0  # under a work limit
 
     @property
     def finish_seconds(self) -> float:
-        """The time of a finish. The best plan may have far more steps than the one that was measured."""
+        """The time of a finish, which reads the cluster and passes over the plan.
+
+        The best plan may have far more steps than the one whose finish was measured.
+        """
         if self.options.work_limit is not None:
             return 0.0
-        return max(self.measured_finish or self.indexing_seconds, _PASSES_PER_FINISH * self.replay_seconds)
+        reading_seconds = pass_seconds(self.indexing_seconds + self.encoding_seconds, 0)
+        return max(self.measured_finish or 0.0, reading_seconds + _PASSES_PER_FINISH * self.replay_seconds)
 
     @property
     def short_step_seconds(self) -> float:

@@ -4,8 +4,8 @@
               └─ greedy  └─ final bounds ─────────────────────────────┘
 
 On a large round the lower row runs in other processes; otherwise the stages run one after another.
-*Polishing* undoes needless evictions and moves pods to preferred nodes. The *finish* builds the plan document
-and replays it. Greedy and the finish always run to their end, so the search leaves time for them.
+`plan_search` has the search and polishing. The *finish* builds the plan document and replays it. Greedy and
+the finish always run to their end, so the search leaves time for them.
 Only the messages of unscheduled pods are omitted if they would take too long.
 """
 
@@ -13,7 +13,6 @@ from __future__ import annotations
 
 from contextlib import ExitStack, closing
 from dataclasses import replace
-from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 from ..framework.build import build_cluster
@@ -21,24 +20,23 @@ from ..framework.planning.measures.soft_constraints import unmet_soft_constraint
 from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..framework.rules.supported import require_supported
 from ..framework.state.state import State
-from ..models.errors import InternalError, Unreplayed, is_interrupt
+from ..models.errors import InternalError, Unreplayed
 from ..models.extensions import blamed
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
-from ..models.progress import FINISHING_PHASE, ignore_progress
-from ..models.search_methods import LOCAL_SEARCH
+from ..models.progress import ignore_progress
 from .backends.interrupts import run_to_the_end
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
-from .engines.engine import BackgroundTask, has_spare_core, require_engine
+from .engines.engine import BackgroundTask, has_spare_core
 from .engines.shared_round import SharedRound
 from .extension_classes import class_notes, read_tier_costs
 from .failures import collecting_errors, containing_errors
 from .greedy_pace import GreedyPace
-from .ordering.pdb_order import compliant_victims_first
+from .plan_search import PlanSearch, SteeredSearch
 from .plans.document import build_plan, with_bounds
 from .plans.greedy_baseline import GreedyResult, greedy_outcome
-from .plans.objective import end_state, evaluate_outcome
+from .plans.objective import end_state
 from .plans.outcome import Outcome, SolvedRound
 from .plans.replay import ReplayFailure, replay, replay_moves
 from .plans.roles import with_roles
@@ -47,7 +45,6 @@ from .round_bounds import RoundBounds
 from .round_clock import OPTIONAL_SHARE, RoundClock
 from .spare_core import ExpectedEnd, SpareCoreTask
 from .timetable import SEARCH_STAGE, at_least_quick, is_quick
-from .warm import start_from
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -57,7 +54,6 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .options import ProgressCallback, SolveOptions
     from .plans.objective import ObjectiveVector
-    from .search.late_baseline import LateBaseline
     from .search.result import RoundResult
 
 T = TypeVar("T")
@@ -97,12 +93,8 @@ WAITING_PHASE: Final = "waiting for greedy"
 
 # With at least this many pending pods, greedy is slow enough that it runs beside the search.
 _LATE_BASELINE_PODS: Final = 1_000
-# With fewer, a variant of greedy only replaces a worse result, and does not decide among optimal plans.
-_WARM_START_PODS: Final = 50
 # Up to this many pending pods, a finish takes a few tenths of a second.
 _SMALL_ROUND_PODS: Final = 250
-# The time limit of a search for which no time is left; a limit must be positive.
-_INSTANT: Final = 1e-6
 
 
 class RoundRun:
@@ -126,16 +118,15 @@ class RoundRun:
     ) -> None:
         self.clock = RoundClock(options)
         self.interrupted = False
-        self._after, self._listener, self._loading_seconds = after, listener, waited
-        self._variants = variants
+        self.listener, self._loading_seconds, self._variants = listener, waited, variants
         self.cluster = cluster or build_cluster(
             options.applied_to(snapshot), listener, like=like if after is None else after.cluster
         )
         require_supported(self.cluster)
         self.clock.indexing_seconds = self.clock.elapsed
         self.clock.end_stage("indexing")
-        self._late_baseline: LateBaseline | None = None
-        self._is_ahead_of_greedy = False  # whether the search has started without greedy's plan
+        is_steered = may_preempt_under_rights(self.cluster)
+        self._search = (SteeredSearch if is_steered else PlanSearch)(self, after)
         self._result: RoundResult  # of the finished plan
         self._search_seconds = 0.0
         self._greedy_round: SolvedRound | None = None
@@ -153,7 +144,7 @@ class RoundRun:
 
     def __exit__(self, *_: object) -> None:
         self._resources.close()
-        del self._late_baseline, self.baseline  # they refer back to this object
+        del self._search, self.baseline  # they refer back to this object
 
     # -- the sequence --
 
@@ -161,17 +152,17 @@ class RoundRun:
         """Return the better of the best admissible plan and greedy's outcome: replayed, without bounds."""
         self._start_greedy()
         with self.clock.charging(SEARCH_STAGE), self.clock.under_work_limit():
-            result = self._search(progress, known)
+            result = self._search.run(progress, known, self._bounds.audit)
         self._search_seconds = self.clock.elapsed
         solved, is_early = None, self.baseline.is_running and not result.interrupted
         if is_early:  # greedy is rarely better, so do not wait for it
             result = self._improved(result)
-            if self.baseline.is_running or not self._with_greedy(result):
+            if self.baseline.is_running or not self._search.with_greedy(result):
                 solved = self._finished(result)
-        better = self._with_greedy(result)
+        better = self._search.with_greedy(result)
         if better or solved is None:
             solved = self._finished(self._improved(better or result))
-        greedy = self._greedy()
+        greedy = self.greedy_result()
         solved = replace(solved, baseline=(greedy.outcome, tuple(tier.value for tier in greedy.value.tiers)))
         return self._timed(solved, self.clock.start)
 
@@ -184,7 +175,7 @@ class RoundRun:
 
     def greedy(self, end_of_diagnosis: Deadline = NEVER) -> SolvedRound:
         """Return greedy's outcome as a plan, replayed by its own steps."""
-        greedy = self._greedy()
+        greedy = self.greedy_result()
         begin = monotonic() - greedy.seconds  # so that the plan's time includes greedy's run
         stats = Stats(verified=True, admissible=greedy.outcome.admissible)
         solved, _ = self._build_and_replay(greedy.outcome, greedy.value, "greedy", stats, end_of_diagnosis)
@@ -198,7 +189,7 @@ class RoundRun:
         end = clock.end_of_work.reserving(0.0 if clock.forks else self._bounds.reserved_seconds)
         if len(self.cluster.pending) <= _SMALL_ROUND_PODS:  # even on a busy machine
             end = max(end, Deadline.after(2 * sum(clock.analysis_finishes) * clock.finish_seconds))
-        return at_least_quick(end) if is_quick(self._greedy().seconds) else end
+        return at_least_quick(end) if is_quick(self.greedy_result().seconds) else end
 
     def to_the_end(self, work: Callable[[], T]) -> T:
         """Run a step that the answer needs, deferring the first Ctrl-C."""
@@ -226,7 +217,7 @@ class RoundRun:
 
     def with_time_notes(self, solved: SolvedRound) -> SolvedRound:
         """Add the notes on omitted steps and on a late run. Call this last, for complete times."""
-        notes = self.clock.notes("greedy", "finishing and replaying the plan", self._greedy().seconds)
+        notes = self.clock.notes("greedy", "finishing and replaying the plan", self.greedy_result().seconds)
         return _with_notes(solved, notes)
 
     # -- greedy --
@@ -247,39 +238,33 @@ class RoundRun:
                 BackgroundTask(_greedy_task, SharedRound(cluster.snapshot, options, [cluster]), task)
             )
         else:
-            self._greedy()
+            self.greedy_result()
         read_tier_costs(cluster, NEVER if options.work_limit else clock.end)
-        if (
-            is_forked and not self._is_steered and options.uses(LOCAL_SEARCH)
-        ):  # other methods start from greedy
-            from .search.late_baseline import LateBaseline, problem_to_search_at_once
-
-            with clock.charging("classes"), containing_errors():
-                if problem := problem_to_search_at_once(cluster, clock.end, self._listener):
-                    self._late_baseline = LateBaseline(problem, self.baseline, self._end_of_search)
+        if is_forked:
+            self._search.start_beside_greedy()
         if self._needs_greedy_plan and not is_forked:
             self._finished_greedy()
-        elif not (self._late_baseline or (is_forked and self._is_steered)):
-            self._measure_replay()
+        elif not self._search.is_ahead_of_greedy:
+            self.measure_replay()
 
-    def _measure_replay(self) -> None:
+    def measure_replay(self) -> None:
         """Time one pass of greedy's steps through the filters."""
-        clock, outcome, start = self.clock, self._greedy().outcome, monotonic()
+        clock, outcome, start = self.clock, self.greedy_result().outcome, monotonic()
         if not (clock.options.work_limit or clock.end.expired):
             self.to_the_end(lambda: replay_moves(self.cluster, outcome.moves, outcome.allocations))
             clock.replay_seconds = monotonic() - start
 
-    def _greedy(self) -> GreedyResult:
+    def greedy_result(self) -> GreedyResult:
         """Return greedy's result, after waiting for its process or running it here."""
         if not self.baseline.is_running:
             return self.baseline.result()
-        self._listener(WAITING_PHASE)
+        self.listener(WAITING_PHASE)
         with self.clock.charging(WAITING_PHASE):
             return self.baseline.result()
 
     def _run_greedy(self) -> GreedyResult:
         with self.clock.charging("greedy"):
-            listener = GreedyPace(self._listener, self.baseline.on_estimate)
+            listener = GreedyPace(self.listener, self.baseline.on_estimate)
             outcome, value = greedy_outcome(self.cluster, self.clock.options.prefer, listener)
             result = GreedyResult(outcome, value, self.clock.elapsed)
             try:
@@ -295,10 +280,10 @@ class RoundRun:
 
     def _finished_greedy(self) -> SolvedRound:
         """Return greedy's plan, from its process if it has one. This measures a finish."""
-        clock, cluster, outcome = self.clock, self.cluster, self._greedy().outcome
+        clock, cluster, outcome = self.clock, self.cluster, self.greedy_result().outcome
         if self._greedy_round is None and (process := self.baseline.process):
             if process.is_busy:
-                self._listener(WAITING_PHASE)
+                self.listener(WAITING_PHASE)
             with clock.charging(WAITING_PHASE):
                 message = self.to_the_end(process.receive)
             if message:
@@ -311,42 +296,13 @@ class RoundRun:
         self._greedy_round = self._greedy_round or with_unmet(self.greedy(self.clock.end_of_finish))
         return self._greedy_round
 
-    def _with_greedy(self, result: RoundResult) -> RoundResult | None:
-        """Return a result with the outcome of greedy or its best variant instead; None if those are worse.
-
-        A search that started from greedy's plan keeps its own in a tie. Any other does not, since greedy's
-        nodes suit the pods' soft constraints.
-        """
-        if result.interrupted and self.baseline.is_running:
-            raise KeyboardInterrupt
-        greedy, costs = self._greedy(), result.valuation.costs
-        variant = None if self._is_steered else greedy.best_variant
-        if variant and self._costs(variant) < min(costs, greedy.value.costs):
-            return self._with_plan(result, variant)
-        if not greedy.outcome.admissible:
-            is_better = greedy.value.costs < costs
-            return replace(result, best=greedy.outcome, valuation=greedy.value) if is_better else None
-        if greedy.value.costs > costs or (greedy.value.costs == costs and not self._is_ahead_of_greedy):
-            return None
-        return self._with_plan(result, greedy.outcome)
-
     # -- the best plan --
-
-    @cached_property
-    def _is_steered(self) -> bool:
-        """Whether plans must be steered runs. Their steps may then not be edited."""
-        return may_preempt_under_rights(self.cluster)
-
-    def _costs(self, outcome: Outcome) -> tuple[int, ...]:
-        return evaluate_outcome(self.cluster, outcome, self.clock.options.prefer).costs
 
     def _improved(self, result: RoundResult) -> RoundResult:
         """Start the final bounds, and polish the plan meanwhile."""
         self._bounds.start(result, beside_greedy=self.baseline.is_running)
-        may_edit = result.best.admissible and not (result.best.victims and self._is_steered)
-        if may_edit and self.clock.options.uses(LOCAL_SEARCH):
-            with self.clock.under_work_limit():
-                result = self._polished(result)
+        with self.clock.under_work_limit():
+            result = self._search.polished(result)
         self.interrupted |= result.interrupted
         return result
 
@@ -371,106 +327,19 @@ class RoundRun:
         )
         return replace(solved, plan=solved.plan.model_copy(update={"stats": stats}))
 
-    def _with_plan(self, result: RoundResult, outcome: Outcome) -> RoundResult:
-        from .search.result import result_without_search
-
-        plan = result_without_search(self.cluster, outcome, self.clock.options.prefer)
-        return replace(result, best=plan.best, valuation=plan.valuation)
-
-    def _polished(self, result: RoundResult) -> RoundResult:
-        """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
-        from .finishing import polished
-
-        self._listener(FINISHING_PHASE)
-        clock, options = self.clock, self.clock.options
-        baseline = {} if self.baseline.is_running else self._greedy().outcome.placed
-        # A caller that optimises only the leading tiers does not care which nodes the pods get.
-        seconds = 0.0 if result.interrupted or options.tiers is not None else clock.preference_seconds
-        if not (is_quick(clock.replay_seconds) or clock.replay_seconds < clock.end_of_finish.remaining):
-            seconds = 0.0  # moved pods must pass the filters again
-        try:
-            edited, interrupted = run_to_the_end(
-                lambda: polished(self.cluster, result, baseline, options, seconds, clock.end_of_polishing)
-            )
-        except KeyboardInterrupt:
-            raise Unreplayed from None  # a second Ctrl-C: there is no verified plan to return
-        if self._is_steered and edited.best.victims:  # no cycle has chosen them
-            edited = result
-        return replace(edited, interrupted=result.interrupted or interrupted)
-
-    def _search(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
-        """Search until only the time reserved for building the plan is left."""
-        cluster, is_steered = self.cluster, self._is_steered
-        self._is_ahead_of_greedy = self._late_baseline is not None or (
-            is_steered and self.baseline.is_running
-        )
-        if self._is_ahead_of_greedy:  # the first turn takes long enough to need a phase
-            self._listener("searching for a first plan")
-            candidate = Outcome() if is_steered else known or Outcome()
-        else:
-            candidate = self._greedy().outcome
-            start = None if is_steered else self._with_variant(known, _WARM_START_PODS)
-            if start and self._costs(start) < self._greedy().value.costs:
-                candidate = start
-        try:
-            from .decomposition.search import search_round
-            from .steering.search import Starts, search_steered_runs
-
-            def starts() -> Starts:
-                if self._is_ahead_of_greedy:
-                    self._measure_replay()
-                return Starts(self._greedy().outcome, self._with_variant(known), self._end_of_search())
-
-            require_engine(self.clock.options)
-            if not self.interrupted:
-                options = self.clock.options
-                if self._late_baseline is None:
-                    options = replace(
-                        options, time_limit=max(self._end_of_search().at - self.clock.start, _INSTANT)
-                    )
-                with containing_errors():  # after an internal error, continues below the block
-                    search = partial(
-                        search_round,
-                        cluster,
-                        candidate,
-                        progress=None if is_steered else progress,
-                        start=self.clock.start,
-                        listener=self._listener,
-                        warm_start=start_from(self._after, cluster) if self._after else None,
-                        baseline=self._late_baseline,
-                        audit=self._bounds.audit,
-                    )
-                    if is_steered:
-                        return search_steered_runs(cluster, options, self.clock.start, search, starts)
-                    return search(options)
-        except BaseException as error:
-            if not is_interrupt(error):
-                raise
-            self.interrupted = True
-        # Reached after Ctrl-C, before or during the search, or after an internal error.
-        from .search.result import result_without_search
-
-        return result_without_search(
-            cluster, candidate, self.clock.options.prefer, interrupted=self.interrupted
-        )
-
-    def _with_variant(self, known: Outcome | None, min_pods: int = 0) -> Outcome | None:
-        """Return the better of a plan and greedy's best variant, which counts if enough pods are pending."""
-        variant = self._greedy().best_variant if len(self.cluster.pending) >= min_pods else None
-        return min(known, variant, key=self._costs) if known and variant else known or variant
-
-    def _end_of_search(self, decoding_seconds: float = 0.0) -> Deadline:
+    def end_of_search(self, decoding_seconds: float = 0.0) -> Deadline:
         """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
         clock, process = self.clock, self.baseline.process
-        clock.replay_seconds = decoding_seconds or clock.replay_seconds
+        # Decoding passes over a plan twice: to order its steps, and to evaluate it.
+        clock.replay_seconds = decoding_seconds / 2 or clock.replay_seconds
         is_running = self.baseline.is_running
         if self._needs_greedy_plan and process and not (is_running or process.is_busy):
             self._finished_greedy()
         if self.interrupted:
             raise KeyboardInterrupt
-        greedy_seconds = clock.elapsed if is_running else self._greedy().seconds
+        greedy_seconds = clock.elapsed if is_running else self.greedy_result().seconds
         # Greedy's time stands for the size of the round, so that a small one reserves little.
-        polishing = 0.0 if self._is_steered else min(clock.preference_seconds, greedy_seconds)
+        polishing = min(self._search.preference_seconds, greedy_seconds)
         optional = polishing + clock.analysis_seconds
         checks = self._bounds.reserved_seconds
         end = clock.end_of_search(
@@ -490,16 +359,13 @@ class RoundRun:
         begin = monotonic()
 
         def finish() -> tuple[SolvedRound, ObjectiveVector]:
-            self._listener(PLAN_DOCUMENT_PHASE)
+            self.listener(PLAN_DOCUMENT_PHASE)
             best, valuation = outcome, value
-            if scheduler == "optimal" and best.admissible and not self._is_steered:
-                best, valuation = compliant_victims_first(
-                    self.cluster, best, valuation, self.clock.options.prefer
-                )
             if scheduler == "optimal":
+                best, valuation = self._search.in_final_order(outcome, value)
                 best = with_roles(self.cluster, best)
             plan = build_plan(self.cluster, best, valuation, None, scheduler, stats, end_of_diagnosis)
-            end = replay(self.cluster, plan, self.clock.options.prefer, self._listener)
+            end = replay(self.cluster, plan, self.clock.options.prefer, self.listener)
             return SolvedRound(plan, best, self.cluster, end), valuation
 
         try:

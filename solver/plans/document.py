@@ -48,7 +48,7 @@ if TYPE_CHECKING:
 
 NOT_DIAGNOSED: Final = "no time was left to compute kube-scheduler's message; `kubestow explain` gives it"
 # However late a run is, diagnosis gets this time, which suffices for all but the largest rounds.
-_MIN_DIAGNOSIS_SECONDS: Final = 3.0
+_MIN_DIAGNOSIS_SECONDS: Final = 2.0
 
 
 @collection_paused()

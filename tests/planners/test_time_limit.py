@@ -313,7 +313,7 @@ def test_unfinished_drain_in_name_order_is_noted(monkeypatch):
 
 
 def test_drain_in_name_order_leaves_time_for_the_search_that_follows_it(monkeypatch):
-    """Indexing takes 10 s, so output is expected to take 8.75 s, and the first order 5 s."""
+    """Indexing takes 10 s, so the output is expected to take 7.5 s, and the first order with its replay 10 s."""
     now, deadlines, run = [0.0], [], drain_search.InNameOrder.run
     monkeypatch.setattr(drain_search.InNameOrder, "run", lambda *a: deadlines.append(a[1]) or run(*a))
 
@@ -322,7 +322,7 @@ def test_drain_in_name_order_leaves_time_for_the_search_that_follows_it(monkeypa
 
     with use_clock(lambda: now[0]):
         drain(half_empty(), ["n0"], DrainOptions(), replace(OPTIONS, time_limit=60), watch=slow_indexing)
-    assert deadlines == [Deadline(60 - 8.75 - 5)]
+    assert deadlines == [Deadline(60 - 7.5 - 10)]
 
 
 def test_rolling_drain_tests_capacity_only_until_a_large_group_succeeds(monkeypatch):
@@ -347,7 +347,7 @@ def test_drain_without_time_warns_early_and_keeps_its_first_order():
     assert remarks == {"too little time for this input: --time-limit 170 would do"}
     assert "no time to apply the pods' preferences" in answer.notes[0]
     assert "exceeded: indexing 30.0 s" in answer.notes[1]
-    assert answer.notes[1].endswith("raise the limit to 150 s")
+    assert answer.notes[1].endswith("raise the limit to 170 s")
 
 
 @needs_fork
@@ -469,7 +469,7 @@ def test_estimate_may_use_the_time_that_the_output_of_moves_would_need():
     with use_clock(lambda: 0.0), Timetable(60) as timetable:
         timetable.indexing_seconds = 15
         timetable.expect(first_plan_seconds=1, output_seconds=20)
-        assert final_passes.end_of_plan_without_moves(timetable) == Deadline(54)
+        assert final_passes.end_of_plan_without_moves(timetable) == Deadline(52.5)
         assert timetable.before_output == Deadline(40)
 
 

@@ -53,8 +53,8 @@ def test_remark_counts_the_output_after_greedy_and_agrees_with_the_note():
 
     with use_clock(lambda: now[0]):
         plan = api.solve(TEN_PODS, replace(OPTIONS, time_limit=12), watch=slow_indexing_and_output)
-    assert seen == {"--time-limit 70 would do"}
-    assert plan.notes[-1].endswith("raise the limit to 70 s")
+    assert seen == {"--time-limit 50 would do"}
+    assert plan.notes[-1].endswith("raise the limit to 50 s")
 
 
 def test_remark_goes_when_greedy_catches_up():
@@ -88,14 +88,14 @@ def test_search_goes_on_until_greedy_can_end():
     options = replace(OPTIONS, time_limit=10)
     with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
         run.baseline.process = SlowGreedy()
-        assert run._end_of_search().at == pytest.approx(100, abs=1)  # noqa: SLF001
+        assert run.end_of_search().at == pytest.approx(100, abs=1)
 
 
 def test_search_ends_earlier_if_decoding_is_slow():
     options = replace(OPTIONS, time_limit=100)
     with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
         run.baseline.process = SimpleNamespace(is_busy=True, close=lambda: None)
-        ends = [run._end_of_search(seconds).at for seconds in (1, 2)]  # noqa: SLF001
+        ends = [run.end_of_search(seconds).at for seconds in (1, 2)]
     assert ends[0] - ends[1] > 1
 
 

@@ -86,7 +86,8 @@ class DrainSearch:
     ) -> None:
         self.task, self._snapshot, self._timetable, self._watch = task, snapshot, timetable, watch
         indexing_seconds = timetable.indexing_seconds = timetable.elapsed
-        seconds = pass_seconds(indexing_seconds, len(task.pods) / max(len(snapshot.pods), 1))
+        share = len(task.pods) / max(len(snapshot.pods), 1)
+        seconds = self._pass_seconds = pass_seconds(indexing_seconds, share)
         self._forks = is_worth_forking(options, len(task.pods)) and len(task.pods) >= _MIN_FORKED_PODS
         self._greedy_seconds = seconds  # until `_first_order` has measured it
         self.expected_seconds = indexing_seconds + self._order_seconds
@@ -172,7 +173,7 @@ class DrainSearch:
             # A workload has an outage while none of its replicas is ready.
             replicas = self.task.move_cluster.rules.allowances.replicas
             self.changes = replicas.with_fewest_outages(self.changes, self._reorder)
-            if self._timetable.has_time(APPLYING_PREFERENCES, self._greedy_seconds):
+            if self._timetable.has_time(APPLYING_PREFERENCES, self._pass_seconds):
                 seconds = preference_seconds(self._timetable.time_limit)
                 self.changes = with_preferred_targets(self.task, self.changes, seconds)
 
