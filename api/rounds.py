@@ -26,8 +26,9 @@ from ..models.other_systems import baseline_notes
 from ..models.plan_model import VerdictCondition
 from ..planners.causes.evidence import contradictions, observations, scheduler_faults
 from ..planners.causes.root_cause import root_cause
-from ..planners.causes.summary import cause_of_pod, pending_causes, pending_summary
+from ..planners.causes.summary import cause_of_pod, pending_summary
 from ..planners.certificates.certifier import certify
+from ..planners.harm.gangs import with_broken_gangs
 from ..planners.harm.notes import rights_notes, shortfall_notes, victim_notes
 from ..planners.harm.preemptions import Preemptions
 from ..planners.harm.shortfall import losses_to
@@ -52,6 +53,7 @@ if TYPE_CHECKING:
     from ..models.inputs.placements import Placements
     from ..models.kubernetes.kube_version import KubeVersion
     from ..models.kubernetes.pod import Pod
+    from ..models.pending import PendingCause
     from ..models.plan import Comparison, Plan, Upgrade
     from ..models.snapshot import Snapshot
     from ..solver.options import ProgressCallback, SolveOptions
@@ -156,12 +158,24 @@ def greedy(
 
 
 def _explained(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> Plan:
-    """Add preconditions, root causes and notes to a plan."""
+    """Add preconditions, root causes, broken gangs and notes to a plan."""
     from ..planners.apply.preconditions import with_preconditions
 
-    plan, causes = with_preconditions(solved.plan, cluster.snapshot), pending_causes(solved)
-    notes = (*cluster.notes, *victim_notes(Preemptions.of_plan(solved.cluster, plan), deadline), *plan.notes)
-    return plan.model_copy(update={"pending_causes": causes, "notes": notes})
+    plan, causes = with_preconditions(solved.plan, cluster.snapshot), _causes(solved, deadline=deadline)
+    preemptions = Preemptions.of_plan(solved.cluster, plan)
+    notes = (*cluster.notes, *victim_notes(preemptions, deadline), *plan.notes)
+    gangs = preemptions.broken_gangs()
+    return plan.model_copy(update={"pending_causes": causes, "notes": notes, "broken_gangs": gangs})
+
+
+def _causes(
+    solved: SolvedRound, better: Plan | None = None, deadline: Deadline = NEVER
+) -> tuple[PendingCause, ...]:
+    if not solved.plan.unschedulable:
+        return ()
+    from ..planners.diagnosis.suggest.conflicts import causes_with_conflicts
+
+    return causes_with_conflicts(solved, better, deadline)
 
 
 def _solution(cluster: Cluster, solved: SolvedRound, topology: bool | str) -> Solution:
@@ -308,7 +322,9 @@ def _compare_schedulers(
         progress,
         without_evictions=without_evictions,
         given=None if placements is None else _read_placements(snapshot, placements),
-        diagnose=pending_causes,
+        diagnose=partial(
+            _causes, deadline=NEVER if options.work_limit else Deadline.after(options.time_limit)
+        ),
         without_violations=True,
         with_variants=options.methods is None,
         **progress_arguments(progress),
@@ -317,7 +333,7 @@ def _compare_schedulers(
         "optimal": with_preconditions(comparison.optimal, snapshot),
         "greedy": with_preconditions(comparison.greedy, snapshot),
     }
-    return comparison.model_copy(update=plans)
+    return with_broken_gangs(comparison.model_copy(update=plans), snapshot)
 
 
 def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from ..models.notes import BROKEN_GANGS
 from .external import reject_time_limit_without_shrink, scheduler_of, scheduler_options, shrink_time_option
 from .group import INCOMPLETE, INTERRUPTED, exit_interrupted, exit_with, print_stderr
 from .help import Command
@@ -168,7 +169,8 @@ def compare(
         )
     comparison = result.comparison
     log_solved(comparison.optimal)
-    printing.show(result, cluster, pod_names(view.shown(pod.pod for pod in differing_pods(comparison))), view)
+    names = pod_names(view.shown(pod.pod for pod in differing_pods(comparison)))
+    printing.show(result, cluster, names, view, reported=BROKEN_GANGS)
     no_evictions = comparison.without_evictions
     if comparison.optimal.stats.interrupted or (
         no_evictions is not None and no_evictions.plan.stats.interrupted

@@ -23,7 +23,7 @@ from .help import RAW_ARGUMENTS_KEY, shared_option
 from .inputs import write_notes
 from .options import options
 from .plugin import is_kubectl_plugin
-from .stderr import flush_notes, note, status, take_recent_lines, verbosity_options
+from .stderr import flush_notes, is_verbose, note, status, take_recent_lines, verbosity_options
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -115,10 +115,18 @@ class Printing:
         cluster: Cluster,
         names: Iterable[str] = (),
         view: View | None = None,
+        *,
+        reported: str = "",
         **layout: bool,
     ) -> None:
-        """Write a result to stdout, and its notes to stderr unless loading already reported them."""
-        write_notes(cluster.name, (line for line in result.notes if line not in cluster.notes))
+        """Write a result to stdout, and its notes to stderr unless loading already reported them.
+
+        Notes that contain the text `reported` only repeat the report, and are omitted beside it.
+        """
+        notes = [line for line in result.notes if line not in cluster.notes]
+        if reported and self.output in ("table", "wide") and not is_verbose():
+            notes = [line for line in notes if reported not in line]
+        write_notes(cluster.name, notes)
         report: Callable[..., RenderableType] = result.report
         with bulk_allocation():
             document = result.dump() if self.output in _DOCUMENTS else {}

@@ -6,6 +6,7 @@ from typing import Any
 
 import click
 
+from ..models.notes import BROKEN_GANGS
 from .group import exit_interrupted, reporting_early_interrupt
 from .help import Command
 from .inputs import (
@@ -113,6 +114,7 @@ def solve(
         plan, view = result.plan, printing.view_of(cluster.snapshot, instances)
         log_solved(plan)
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))
-        printing.show(result, cluster, names, view, compact=several, several=several)
+        reported = "" if topology else BROKEN_GANGS
+        printing.show(result, cluster, names, view, reported=reported, compact=several, several=several)
         if plan.stats.interrupted:
             exit_interrupted()

@@ -11,6 +11,9 @@ NoteKind = Literal["warning", "late", "routine", "default"]
 STAND_IN: Final = "greedy is kube-scheduler's algorithm, not"
 """Begins the note that another system decides. Documents keep no kinds, so these words identify it."""
 
+BROKEN_GANGS: Final = "takes running gangs below their minCount"
+"""Identifies the note on the gangs that a plan breaks."""
+
 
 class Note(str):
     """A note's text with its kind. Documents keep only the text.

@@ -259,11 +259,24 @@ class WithoutViolations(PlanModel):
 
 
 class Losses(PlanModel):
-    """How many more PDB violations and evictions a plan has than greedy, and how many fewer running pods."""
+    """A plan's excess over greedy in violations, evictions and broken gangs, and its lack of running pods.
+
+    `first_difference` is the tier whose gain they pay for, if any.
+    """
 
     violations: int
     evictions: int
     running_pods: int
+    broken_gangs: int = 0
+    first_difference: str | None = None
+
+
+class BrokenGang(PlanModel):
+    """A running gang that a plan's evictions leave with fewer `members` than its `min_count`."""
+
+    pod_group: str
+    members: int
+    min_count: int
 
 
 class ExtraRight(PlanModel):
@@ -282,6 +295,7 @@ class Plan(DocumentModel):
     `pending_causes` groups the unscheduled pods of `solve`, and of greedy in `compare`, by root cause. Their
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`; if those
     could not be counted in time, it has `extra_rights_unknown` instead. That of `solve` has its `losses`.
+    The plans of `solve` and `compare` list the running gangs that they break in `broken_gangs`.
     An optimal plan with victims has `immediate_bindings`: they are valid before any victim leaves. Up to
     0.6.0 they need not be.
     Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.
@@ -307,6 +321,7 @@ class Plan(DocumentModel):
     extra_rights: tuple[ExtraRight, ...] = ()
     extra_rights_unknown: bool = False
     losses: Losses | None = None
+    broken_gangs: tuple[BrokenGang, ...] = ()
     limits: Limits | None = None
     weight_by: str = ""
     certificates: tuple[Certificate, ...] = ()
@@ -333,6 +348,7 @@ class Plan(DocumentModel):
         "extra_rights",
         "extra_rights_unknown",
         "losses",
+        "broken_gangs",
     )
 
     def valid_releases(self) -> tuple[str, ...]:

@@ -91,6 +91,7 @@ def _unchecked_fields(plan: Plan) -> Finding:
         "pendingCauses": plan.pending_causes,
         "withoutViolations": plan.without_violations,
         "losses": plan.losses,
+        "brokenGangs": plan.broken_gangs,
     }
     present = [name for name, summary in summaries.items() if summary]
     claim = "; ".join(["stats: how the plan was found, how long it took", *present])

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ...framework.planning.measures.running_gangs import broken_gangs
 from ...models.lifecycle.deletions import deleted_with_victims
+from ...models.notes import BROKEN_GANGS
 from ...solver.deadline import NEVER, Deadline
 from ..assumptions import assumption_about
 from .cascade import describe_cascade
@@ -36,13 +36,10 @@ def victim_notes(preemptions: Preemptions, deadline: Deadline = NEVER) -> Iterat
         return
     if cascade := describe_cascade(preemptions, evicted, deadline):
         yield f"once recreated, {cascade}; {source} does not count such evictions"
-    if any(pod.spec.scheduling_group or pod.spec.workload_ref for pod in evicted):
-        outcome = preemptions.outcome_on(preemptions.cluster)
-        broken = broken_gangs(preemptions.cluster, outcome.placed, outcome.victims)
-        yield from assumption_about(
-            f"{source} takes running gangs below their minCount",
-            (f"{group.key} ({n_members} of {group.quorum})" for group, n_members in broken),
-        )
+    yield from assumption_about(
+        f"{source} {BROKEN_GANGS}",
+        (f"{each.pod_group} ({each.members} of {each.min_count})" for each in preemptions.broken_gangs()),
+    )
     yield from assumption_about(
         f"after the preemptions of {source}, controllers also delete these pods",
         deleted_with_victims(snapshot, {pod.key for pod in evicted}),

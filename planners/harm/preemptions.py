@@ -7,7 +7,9 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from ...framework.build import build_cluster
+from ...framework.planning.measures.running_gangs import broken_gangs
 from ...framework.state.moves import Bind, Leave, Mark
+from ...models.plan import BrokenGang
 from ...solver.plans.device_allocations import read_allocations
 from ...solver.plans.outcome import Outcome
 
@@ -17,6 +19,12 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
     from ...models.snapshot import Snapshot
+
+
+def evicts_group_member(snapshot: Snapshot, victims: Collection[str]) -> bool:
+    """Whether some victim belongs to a pod group. This needs no index."""
+    keys, pods = set(victims), snapshot.pods if victims else ()
+    return any((pod.spec.scheduling_group or pod.spec.workload_ref) and pod.key in keys for pod in pods)
 
 
 @dataclass(frozen=True)
@@ -61,6 +69,16 @@ class Preemptions:
     def cluster(self) -> Cluster:
         """The snapshot's index."""
         return self.index or build_cluster(self.snapshot)
+
+    def broken_gangs(self) -> tuple[BrokenGang, ...]:
+        """Return the running gangs that end below their `minCount`."""
+        if not evicts_group_member(self.snapshot, self.victims):
+            return ()
+        outcome = self.outcome_on(self.cluster)
+        return tuple(
+            BrokenGang(pod_group=group.key, members=n_members, min_count=group.quorum)
+            for group, n_members in broken_gangs(self.cluster, outcome.placed, outcome.victims)
+        )
 
     def outcome_on(self, cluster: Cluster) -> Outcome:
         """Return the decisions by index, evictions first. Pods and nodes that a cluster lacks are omitted."""

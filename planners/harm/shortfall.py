@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ...framework.dra.capacity import capacities
 from ...framework.dra.index import device_index
+from ...framework.planning.measures.running_gangs import broken_gangs
 from ...models.plan import Losses
 from ...models.tiers import tier_text
 from ...solver.plans.objective import end_state
@@ -15,6 +16,7 @@ from ...solver.plans.objective import end_state
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
+    from ...models.plan import Tier
     from ...solver.plans.greedy_baseline import GreedyResult
     from ...solver.plans.outcome import Outcome, SolvedRound
 
@@ -23,12 +25,26 @@ def losses_to(greedy: GreedyResult, solved: SolvedRound) -> Losses | None:
     """Return the totals in which a plan is worse than greedy's; None if there are none."""
     pods, evictions = solved.cluster.pods, solved.plan.evictions
     ours, theirs = (_running(solved.cluster, each)["pods"] for each in (solved.outcome, greedy.outcome))
+    own_gangs, other_gangs = (
+        len(broken_gangs(solved.cluster, each.placed, each.victims))
+        for each in (solved.outcome, greedy.outcome)
+    )
     losses = Losses(
         violations=max(sum(bool(each.violates) for each in evictions) - len(greedy.value.violates), 0),
         evictions=max(len(evictions) - sum(not pods[i].terminating for i in greedy.outcome.victims), 0),
         running_pods=max(int(theirs - ours), 0),
+        broken_gangs=max(own_gangs - other_gangs, 0),
     )
-    return losses if any(count for _, count in losses) else None
+    if not any(count for _, count in losses):
+        return None
+    deciding = _deciding_tier(solved)
+    return losses.model_copy(update={"first_difference": deciding[0].name if deciding else None})
+
+
+def _deciding_tier(solved: SolvedRound) -> tuple[Tier, int] | None:
+    """Return the first tier in which a plan differs from greedy's, with greedy's value."""
+    pairs = zip(solved.plan.tiers, solved.baseline[1], strict=True) if solved.baseline else ()
+    return next(((tier, value) for tier, value in pairs if tier.value != value), None)
 
 
 def describe_shortfall(solved: SolvedRound, *others: SolvedRound, counts_pods: bool = True) -> str:
@@ -38,12 +54,9 @@ def describe_shortfall(solved: SolvedRound, *others: SolvedRound, counts_pods: b
     If greedy's round is among the `others`, its steps need not be applied again. A caller whose
     verdict has the running pods turns off `counts_pods`.
     """
-    if solved.baseline is None:
+    if solved.baseline is None or (deciding := _deciding_tier(solved)) is None:
         return ""
-    cluster, (greedy, greedy_values) = solved.cluster, solved.baseline
-    pairs = zip(solved.plan.tiers, greedy_values, strict=True)
-    if (deciding := next(((a, b) for a, b in pairs if a.value != b), None)) is None:
-        return ""
+    cluster, (greedy, _) = solved.cluster, solved.baseline
     ours, theirs = _running(cluster, solved.outcome), _running(cluster, greedy)
     if not counts_pods:
         del theirs["pods"]

@@ -5,6 +5,7 @@ the placement that the cluster has today; `hindsight` then summarises what resch
 """
 
 from collections.abc import Iterator
+from dataclasses import replace
 from typing import Final
 
 from rich.console import Group, RenderableType
@@ -24,7 +25,7 @@ from . import decisions
 from .conditions import baseline_lines, greedy_label
 from .exposure import exposure_section
 from .outcomes import SAME_RULES, SAME_RULES_MEANING, awaiting_victims, compared_plans, outcomes_section
-from .plan import MORE_TIME, closing_lines, describe_limits, verdict, without_violations_lines
+from .plan import INADMISSIBLE, MORE_TIME, closing_lines, describe_limits, verdict, without_violations_lines
 from .rights import rights_lines
 from .verdict import comparison_conclusion, deciding_tier, given_findings, loss_lines, variant_lines
 
@@ -70,9 +71,8 @@ def _outcomes(comparison: Comparison, view: View, *, is_brief: bool) -> list[Ren
 def _legend(comparison: Comparison, view: View, *, is_brief: bool) -> Iterator[tuple[str, list[str]]]:
     """Yield the heading of each outcome, with sentences on what it is and how far it can be trusted."""
     optimal, greedy = comparison.optimal, comparison.greedy
-    remarks = (
-        [] if greedy.stats.admissible else ["It makes an eviction that no plan may, such as a needless one."]
-    )
+    fault = INADMISSIBLE if view.show_all else "It preempts in a way that other plans may not; see --all."
+    remarks = [] if greedy.stats.admissible else [fault]
     if awaiting := awaiting_victims(comparison):
         remarks.append(
             f"That includes {count(len(awaiting), 'pod')} that it binds once terminating pods have ended."
@@ -100,7 +100,7 @@ def _legend(comparison: Comparison, view: View, *, is_brief: bool) -> Iterator[t
         yield "eviction limits", [describe_limits(optimal.limits)]
 
 
-def _decisions(comparison: Comparison, view: View) -> Listings:
+def _decisions(comparison: Comparison, view: View) -> RenderableType:
     """List the optimum's decisions, and the victims and pending pods of the scheduler that is scored."""
     optimal, greedy = comparison.optimal, comparison.greedy
     ours = [decisions.pending(optimal, view, greedy=greedy)]
@@ -108,16 +108,21 @@ def _decisions(comparison: Comparison, view: View) -> Listings:
         ours[:0] = [
             *decisions.placements(optimal, view),
             decisions.evictions(optimal, view),
+            decisions.broken_gangs(optimal, view),
             decisions.fallbacks(optimal, view),
         ]
     scored = _scored(comparison)
     name = "Greedy" if scored is greedy else "The given plan"
     theirs = [decisions.evictions(scored, view, f"{name} evicts")]
     if not scored.pending_causes or scored.pending_causes != optimal.pending_causes:
-        theirs.append(decisions.pending(scored, view, f"{name} leaves pending", greedy))
+        pending = decisions.pending(scored, view, f"{name} leaves pending", greedy)
+        theirs.append(replace(pending, first_rows=1))
+    if scored is greedy:  # the table has its totals
+        theirs = [replace(each, is_minor=True) for each in theirs]
     if comparison.without_evictions:
         theirs.append(decisions.without_evictions(comparison.without_evictions.pods, view))
-    return Listings([ours, theirs], "The optimal plan")
+    heading, essential = "The optimal plan", [each for each in theirs if not each.is_minor]
+    return UnlessCrowded([Listings([ours, theirs], heading)], [Listings([ours, essential], heading)])
 
 
 def _scored(comparison: Comparison) -> Plan:

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import TypeVar
 
 from ...models.pending import PendingCause
@@ -23,8 +24,12 @@ def _listing(
     describe: Callable[[Sequence[D]], str],
     losses: Collection[str] = (),
     loss_text: str = "",
+    place: Callable[[Sequence[D]], str] | None = None,
 ) -> Listing:
-    """Group decisions by workload, largest first. Those on the pods in `losses` come before all others."""
+    """Group decisions by workload, largest first. Those on the pods in `losses` come before all others.
+
+    `place` gives the part of a description that is never dropped.
+    """
     members: dict[tuple[bool, str], list[D]] = defaultdict(list)
     for each in decisions:
         members[each.pod in losses, workload_of(each.pod)].append(each)
@@ -32,7 +37,8 @@ def _listing(
 
     def item(group: Sequence[D]) -> Item:
         pods = {each.pod for each in group}
-        return Item(by_workload(pods)[0], describe(group), len(pods), group[0].pod in losses)
+        short_text = place(group) if place else ""
+        return Item(by_workload(pods)[0], describe(group), len(pods), group[0].pod in losses, short_text)
 
     items = [item(group) for group in groups]
     totals = count(sum(each.size for each in items), "pod")
@@ -60,6 +66,9 @@ def placements(plan: Plan, view: View) -> list[Listing]:
     def bound(group: Sequence[Binding]) -> str:
         return f"on {_names((each.node for each in group), view, 3)}"
 
+    def place(group: Sequence[Binding | Nomination]) -> str:
+        return f"on {_names((each.node for each in group), view)}"
+
     def nominated(group: Sequence[Nomination]) -> str:
         nodes = _names((each.node for each in group), view)
         awaited = [pod for each in group for pod in each.victims or each.waits_for or ()]
@@ -68,11 +77,11 @@ def placements(plan: Plan, view: View) -> list[Listing]:
         return f"on {nodes}, waits for {_pods(awaited, view) or 'other pods to leave'}"
 
     evicted = {each.pod for each in plan.evictions}
+    bindings = [each for each in plan.bindings if view.shows(each.pod)]
+    nominations = [each for each in plan.nominations if view.shows(each.pod)]
     return [
-        _listing("Bind now", [each for each in plan.bindings if view.shows(each.pod)], bound),
-        _listing(
-            "Nominate, bind later", [each for each in plan.nominations if view.shows(each.pod)], nominated
-        ),
+        _listing("Bind now", bindings, bound, place=place),
+        replace(_listing("Nominate, bind later", nominations, nominated, place=place), is_packed_last=True),
     ]
 
 
@@ -85,10 +94,25 @@ def evictions(plan: Plan, view: View, title: str = "Evict") -> Listing:
         budgets = _names((budget for each in group for budget in each.violates), view)
         return f"from {nodes}, for {preemptors}" + (f"; violates PDB {budgets}" if budgets else "")
 
+    def place(group: Sequence[Eviction]) -> str:
+        nodes = _names((each.node for each in group), view)
+        return f"from {nodes}" + (", violating a PDB" if group[0].violates else "")
+
     shown = [
         each for each in plan.evictions if view.shows(each.pod) or view.shows(each.preemptor or each.pod)
     ]
-    return _listing(title, shown, describe, {each.pod for each in shown if each.violates}, "violating a PDB")
+    violating = {each.pod for each in shown if each.violates}
+    return _listing(title, shown, describe, violating, "violating a PDB", place)
+
+
+def broken_gangs(plan: Plan, view: View) -> Listing:
+    """List the running gangs that the evictions leave below their `minCount`."""
+    items = [
+        Item(each.pod_group, f"keeps {each.members} of minCount {each.min_count}", is_loss=True)
+        for each in plan.broken_gangs
+        if view.shows_namespace(each.pod_group)
+    ]
+    return Listing("Break", count(len(items), "running gang"), items, has_phrases=True)
 
 
 def fallbacks(plan: Plan, view: View) -> Listing:
@@ -182,4 +206,4 @@ def pending(plan: Plan, view: View, title: str = "Leave pending", greedy: Plan |
     by_filter = _listing(title, shown, describe, greedy_nodes, "that greedy schedules")
     if not causes:
         return by_filter
-    return Listing(title, by_filter.totals, [*map(item, causes)], with_numbers, first_rows=1 if greedy else 3)
+    return Listing(title, by_filter.totals, [*map(item, causes)], with_numbers, first_rows=0 if greedy else 3)

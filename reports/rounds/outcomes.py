@@ -87,6 +87,8 @@ def _measures(
     yield _Measure(f"pods scheduled, of {n_pending}", scheduled)
     yield _Measure("evictions", {name: len(plan.evictions) for name, plan in plans.items()}, -1)
     yield _Measure("PDB violations", {name: n_violations(plan) for name, plan in plans.items()}, -1)
+    if any((broken := {name: len(plan.broken_gangs) for name, plan in plans.items()}).values()):
+        yield _Measure("running gangs broken", broken, -1)
     if comparison.running:
         yield _Measure("pods running afterwards", running)
         yield from _priorities(comparison, max_priorities)

@@ -18,7 +18,7 @@ from ...models.plan import Limits, Losses, Plan, Tier
 from ...models.tiers import SOFT_TIERS, kind_of, level_tier, tier_text
 from ..diagnosis.pending import next_command
 from ..terminal.evictions import evictions_section
-from ..terminal.listings import Listings
+from ..terminal.listings import DetailHint, Listings
 from ..terminal.output import section
 from ..terminal.page import UnlessCrowded
 from ..terminal.section import RowGroup
@@ -34,7 +34,17 @@ INADMISSIBLE: Final = (
     "It evicts as no plan may: needlessly, a pod that it has just bound, for a gang that it has started, "
     "or part of a group that must be evicted as a whole."
 )
-MORE_TIME: Final = "a longer --time-limit (or --work-limit) may narrow the gap; it excludes loading"
+MORE_TIME: Final = (
+    "a longer --time-limit (or --work-limit) may improve or prove the plan; it excludes loading"
+)
+
+_REASONS: Final = {
+    "weight": "--weight-by ranks first",
+    "scheduled": "higher priorities win",
+    "violations": "keeping PDBs ranks first",
+    "evicted": "higher priorities are evicted last",
+}
+"""Why a plan accepts fewer running pods than greedy's, by the kind of the first tier that differs."""
 
 _MAX_MESSAGES: Final = 3
 """With more distinct scheduler messages than this, only the summary of root causes is shown."""
@@ -43,7 +53,8 @@ _MAX_MESSAGES: Final = 3
 def plan_report(plan: Plan, view: View = EVERYTHING) -> RenderableType:
     """Return a plan's verdict, decisions and pending pods; with all rows, also its tiers and messages."""
     parts = [*headline(plan, view), *view.filter_note]
-    listings = [decisions.fallbacks(plan, view), *decisions.groups_and_devices(plan, view)]
+    listings = [decisions.broken_gangs(plan, view), decisions.fallbacks(plan, view)]
+    listings += decisions.groups_and_devices(plan, view)
     if view.wide:
         parts += [*_placements_in_detail(plan, view), *evictions_section("Evictions", plan.evictions, view)]
     else:
@@ -72,7 +83,7 @@ def _next_step(plan: Plan, view: View) -> str:
 
 def closing_lines(next_step: str, view: View) -> list[RenderableType]:
     """Return the way to more detail and the next step, which never wraps."""
-    hint = [] if view.show_all else [Text("--all shows every pod, and each objective with its bound.", "dim")]
+    hint = [] if view.show_all else [DetailHint()]
     step = [Text(f"next: {next_step}", no_wrap=True, overflow="ignore")] if next_step else []
     return [UnlessCrowded([Text(""), *hint, *step], [*hint, *step])] if hint or step else []
 
@@ -90,6 +101,8 @@ def summary(plan: Plan) -> str:
         count(len(plan.evictions), "eviction"),
         count(n_violations(plan), "PDB violation"),
     ]
+    if plan.broken_gangs:
+        parts.append(count(len(plan.broken_gangs), "gang") + " broken")
     applied = sum(fallback.applied for fallback in plan.fallbacks)
     if applied:
         parts.append(count(applied, "fallback") + " applied")
@@ -125,8 +138,8 @@ def first_gap(plan: Plan) -> str:
 def _bound_text(tier: Tier) -> str:
     if tier.bound is None:
         return "with no bound yet"
-    side = "at most" if tier.sense == "max" else "at least"
-    return f"{side} {tier.bound} (gap {abs(tier.bound - tier.value)})"
+    low, high = sorted((tier.value, tier.bound))
+    return f"the optimum has {low} to {high}" if low < high else "not proven"
 
 
 def headline(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
@@ -168,8 +181,8 @@ def warning_lines(plan: Plan, *, show_all: bool = True) -> list[str]:
     ]
 
 
-def loss_texts(plan: Plan, losses: Losses, remedy: str = "") -> list[str]:
-    """Name each loss against greedy with the option that forbids it; `remedy` is that for running pods."""
+def loss_texts(plan: Plan, losses: Losses) -> list[str]:
+    """Name each loss against greedy with the option that forbids it, or else with its reason."""
     texts = [
         f"{count(excess, f'more {noun}')} (forbid with {option} {total - excess})"
         for noun, option, total, excess in (
@@ -178,10 +191,14 @@ def loss_texts(plan: Plan, losses: Losses, remedy: str = "") -> list[str]:
         )
         if excess > 0
     ]
+    if losses.broken_gangs > 0:
+        texts.append(f"{count(losses.broken_gangs, 'more broken gang')} (protect with --never-evict)")
     if losses.running_pods > 0:
-        texts.append(
-            f"{count(losses.running_pods, 'fewer running pod')} ({remedy or 'other objectives rank first'})"
-        )
+        reason = _REASONS.get(kind_of(losses.first_difference or ""), "other objectives rank first")
+        # A limit on evictions is sure to prevent this loss only if greedy's plan changes nothing.
+        is_greedy_idle = losses.evictions == len(plan.evictions) == losses.running_pods + len(plan.placed())
+        remedy = "forbid with --max-evictions 0" if is_greedy_idle else f"intended: {reason}"
+        texts.append(f"{count(losses.running_pods, 'fewer running pod')} ({remedy})")
     return texts
 
 

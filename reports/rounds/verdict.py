@@ -109,14 +109,16 @@ def loss_lines(comparison: Comparison) -> list[str]:
 
 
 def _losses(comparison: Comparison, plan: Plan) -> list[str]:
-    greedy, fair = comparison.greedy, comparison.equal_rights
+    greedy = comparison.greedy
+    differing = (a.name for a, b in zip(plan.tiers, greedy.tiers, strict=True) if a.value != b.value)
     losses = Losses(
         violations=n_violations(plan) - n_violations(greedy),
         evictions=len(plan.evictions) - len(greedy.evictions),
         running_pods=n_running(comparison, greedy) - n_running(comparison, plan),
+        broken_gangs=len(plan.broken_gangs) - len(greedy.broken_gangs),
+        first_difference=next(differing, None),
     )
-    is_avoided = fair and n_running(comparison, fair) >= n_running(comparison, greedy)
-    return loss_texts(plan, losses, "avoid with --rights kube-scheduler" if is_avoided else "")
+    return loss_texts(plan, losses)
 
 
 def variant_lines(comparison: Comparison, *, only_caveats: bool = False) -> list[str]:

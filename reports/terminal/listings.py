@@ -1,9 +1,11 @@
 """Titled lists that share the lines which the rest of a report leaves on the screen.
 
-A list takes at least one line, with its totals and first names. It grows by a row for each workload, and
-finally to a row for each pod.
+A list takes at least one line, with its totals and first names. If the screen suffices, it is
+*packed*: every pod with its node, several on a line. Otherwise it grows by a row for each workload. Either
+form finally becomes a row for each pod.
 """
 
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
@@ -20,12 +22,21 @@ _MAX_NAME_WIDTH: Final = 36
 
 
 class Item(NamedTuple):
-    """A row about `size` objects. A row without a name continues the one above."""
+    """A row about `size` objects. A row without a name continues the one above.
+
+    `place`, such as "on n1", follows the name wherever there is no space for the `text`.
+    """
 
     name: str
     text: str
     size: int = 1
     is_loss: bool = False
+    place: str = ""
+
+    @property
+    def label(self) -> Text:
+        """The name with its place."""
+        return Text(f"{self.name} {self.place}".rstrip(), "red" if self.is_loss else "")
 
 
 @dataclass(frozen=True)
@@ -34,6 +45,7 @@ class Listing:
 
     `detailed` yields the rows that replace them if there is space. A list gets its `first_rows` before any
     other grows, and one that `is_minor` grows last. If it `has_phrases`, a text reads well after its name.
+    Lists whose items have places are packed in order; one that `is_packed_last` only if all others are.
     """
 
     title: str
@@ -43,10 +55,34 @@ class Listing:
     first_rows: int = 0
     is_minor: bool = False
     has_phrases: bool = False
+    is_packed_last: bool = False
+
+    @property
+    def _heading(self) -> Text:
+        return Text.assemble((self.title, "bold"), f" ({self.totals})")
+
+    def packed(self, page: Page, max_lines: int) -> list[Text] | None:
+        """Return every pod, as in "a, b on n1; c on n2"; None if that takes more than `max_lines`."""
+        if not self.detailed or sum(item.size for item in self.items) > max_lines * page.width:
+            return None
+        by_place: dict[str, list[Item]] = defaultdict(list)
+        for item in sorted(self.detailed(), key=lambda item: not item.is_loss):
+            by_place[item.place].append(item)
+        lines = [self._heading.append(":")]
+        for *others, last in by_place.values():
+            names = [Text(f"{item.name},", "red" if item.is_loss else "") for item in others]
+            for part in (*names, last.label.append(";")):
+                if lines[-1].cell_len + 1 + part.cell_len > page.width:
+                    lines.append(Text(" "))
+                lines[-1].append(" ").append(part)
+                if len(lines) > max_lines or lines[-1].cell_len > page.width:
+                    return None
+        lines[-1].remove_suffix(";")
+        return lines
 
     def lines(self, page: Page, shown: Sequence[Item], hidden: Sequence[Item] = ()) -> list[Text]:
         """Return the title, a row for each item that is shown, and a line that names the others."""
-        title = Text.assemble((self.title, "bold"), f" ({self.totals})")
+        title = self._heading
         if not shown:
             whole = Text.assemble(title, ": ", "; ".join(f"{item.name} {item.text}" for item in hidden[:4]))
             if not hidden[4:] and self.has_phrases and whole.cell_len <= page.width:
@@ -68,12 +104,12 @@ class Listing:
 
 
 def _with_names(start: Text, items: Sequence[Item], width: int) -> Text:
-    """Append as many names as fit on the line."""
-    line = start.copy()
+    """Append as many names, with their places, as fit on the line."""
+    line, separator = start.copy(), "; " if items[0].place else ", "
     for k, item in enumerate(items):
-        if line.cell_len + len(f", {item.name}" + (", ..." if k + 1 < len(items) else "")) > width:
-            return line.append(", ..." if k else "")
-        line.append(", " if k else ": ").append(item.name, "red" if item.is_loss else "")
+        if line.cell_len + len(f", {item.label}" + (", ..." if k + 1 < len(items) else "")) > width:
+            return line.append(f"{separator}..." if k else "")
+        line.append(separator if k else ": ").append(item.label)
     return line
 
 
@@ -110,30 +146,55 @@ class Listings:
                 yield from (Text.assemble(line, no_wrap=True, overflow="ignore") for line in form)
 
 
+class DetailHint:
+    """The line below `Listings` that names the options for more detail."""
+
+    def __rich_console__(self, target: Console, options: ConsoleOptions) -> RenderResult:
+        """Render it, as a warning if decisions were omitted."""
+        if Page.of(target).is_cut:
+            yield Text("Not all pods are listed: --all lists each with its node; -n and -l filter.", "yellow")
+        else:
+            yield Text("--all shows every pod, and each objective with its bound.", "dim")
+
+
 def _fitted(listings: Sequence[Listing], page: Page) -> list[list[Text]]:
-    """Return the lines of each list. They take turns to grow by a row."""
+    """Return the lines of each list. Those that are not packed take turns to grow by a row."""
     if page.layout.show_all:
         return [each.lines(page, list(each.detailed()) if each.detailed else each.items) for each in listings]
     forms = [each.lines(page, (), each.items) for each in listings]
     max_lines = sum(map(len, forms)) + page.spare_lines
 
-    def grow(k: int, shown: Sequence[Item], hidden: Sequence[Item] = ()) -> bool:
-        form = listings[k].lines(page, shown, hidden)
+    def grow(k: int, form: list[Text]) -> bool:
         if fits := sum(map(len, forms)) - len(forms[k]) + len(form) <= max_lines:
             forms[k] = form
         return fits
 
+    def with_rows(k: int, n_rows: int) -> list[Text]:
+        return listings[k].lines(page, listings[k].items[:n_rows], listings[k].items[n_rows:])
+
+    decisions = [k for k, each in enumerate(listings) if each.items[0].place and not each.is_minor]
+    for k, each in enumerate(listings):
+        if each.first_rows and not each.is_minor:
+            grow(k, with_rows(k, 1))
+    complete: set[int] = set()
+    for k in sorted(decisions, key=lambda k: listings[k].is_packed_last):
+        if listings[k].is_packed_last and len(complete) < len(decisions) - 1:
+            break
+        if (packed := listings[k].packed(page, max_lines)) and grow(k, packed):
+            complete.add(k)
     for is_minor in (False, True):
         growing = {k: each for k, each in enumerate(listings) if each.is_minor == is_minor}
         turns = sorted(
-            (n_rows - each.first_rows, not each.items[0].is_loss, k, n_rows)
+            (n_rows - each.first_rows, k not in decisions, each.is_packed_last, k, n_rows)
             for k, each in growing.items()
             for n_rows in range(1, min(len(each.items), max_lines) + 1)
+            if k not in complete
         )
         for *_, k, n_rows in turns:
-            if k in growing and not grow(k, growing[k].items[:n_rows], growing[k].items[n_rows:]):
+            if k in growing and not grow(k, with_rows(k, n_rows)):
                 del growing[k]
         for k, each in growing.items():
-            if each.detailed:
-                grow(k, list(islice(each.detailed(), max_lines + 1)))
+            if each.detailed and grow(k, each.lines(page, list(islice(each.detailed(), max_lines + 1)))):
+                complete.add(k)
+    page.is_cut = not complete.issuperset(decisions)
     return forms

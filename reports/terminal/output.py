@@ -21,8 +21,8 @@ PLAIN_WIDTH = 120
 #: The row limits that are tried in turn until a report fits in `LINES` lines.
 _LISTING_ROWS = (ROWS, 30, 20, 14, 10, 7, 5, 3)
 
-#: With fewer lines left for `Listings`, a page is crowded.
-_MIN_SPARE_LINES = 4
+#: With fewer lines left for `Listings`, a page is crowded if they are cut.
+_AMPLE_LINES = 14
 
 
 def console(file: IO[str], layout: Layout | None = None) -> Page:
@@ -76,8 +76,12 @@ def _shrink_listings(report: RenderableType, target: Page) -> None:
         target.brief, target.listing_rows = brief, rows
         if len(widths := line_widths()) <= LINES:
             break
-    target.is_crowded = _spare_lines(target, widths) < _MIN_SPARE_LINES
-    target.spare_lines = _spare_lines(target, line_widths() if target.is_crowded else widths)
+    target.spare_lines = spare_lines = _spare_lines(target, widths)
+    if target.is_cut and spare_lines < _AMPLE_LINES:
+        line_widths()  # sets `is_cut` for these spare lines
+    if spare_lines <= 0 or (target.is_cut and spare_lines < _AMPLE_LINES):
+        target.is_crowded, target.spare_lines = True, 0
+        target.spare_lines = _spare_lines(target, line_widths())
 
 
 def _spare_lines(target: Page, widths: Sequence[int]) -> int:

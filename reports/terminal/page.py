@@ -46,8 +46,8 @@ class Page(Console):
 
     `listing_rows` is a further row limit for tables that grow with the cluster. `brief` is set if the report
     is too long even with the lowest such limit; `Details` are then replaced by their summaries.
-    `Listings` may take `spare_lines` more lines than their shortest form. If that would be very few, the page
-    `is_crowded`.
+    `Listings` may take `spare_lines` more lines than their shortest form. If that would be too few, the page
+    `is_crowded`. They set `is_cut` if they omit a decision.
     """
 
     def __init__(self, layout: Layout, **options: Any) -> None:
@@ -56,6 +56,7 @@ class Page(Console):
         self.listing_rows = ROWS
         self.brief = False
         self.is_crowded = False
+        self.is_cut = False
         self.spare_lines = SCREEN_LINES
 
     @staticmethod

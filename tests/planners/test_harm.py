@@ -1,9 +1,12 @@
 """Every command that shows preemptions reports their harm, and a plan spares gangs if that costs nothing."""
 
+from dataclasses import replace
+
 import pytest
 from support.builders.core import cluster, group, node, pod
 
 import kubestow as ks
+from kubestow.models.eviction_limits import EvictionLimits, PodSelector
 
 URGENT = pod("urgent").req(cpu="4").priority(100)
 TRAIN = (
@@ -29,6 +32,10 @@ COMMANDS = {
     "pending": ks.pending,
     "suggest": lambda snapshot: ks.suggest(snapshot, "urgent", workers=1),
 }
+
+
+def text_of(result):
+    return " ".join(str(result).split())
 
 
 def notes_of(result):
@@ -77,5 +84,41 @@ def test_fewer_running_pods_and_gpus_than_under_greedy_are_reported_with_the_dec
     result = COMMANDS[command](snapshot)
     expected = "(example.com/gpu: 0 against 4), for its gain in scheduled pods of priority 10: 1 against 0"
     assert expected in notes_of(result)
-    losses = "Worse than greedy: 4 more evictions (forbid with --max-evictions 0); 3 fewer running pods"
-    assert losses in " ".join(str(result).split())
+    option = "(forbid with --max-evictions 0)"
+    assert f"Worse than greedy: 4 more evictions {option}; 3 fewer running pods {option}." in text_of(result)
+    assert "Worse" not in text_of(COMMANDS[command](replace(snapshot, limits=EvictionLimits(evictions=0))))
+
+
+@pytest.mark.parametrize("command", ["solve", "compare"])
+def test_fewer_running_pods_that_no_option_forbids_are_called_intended(command):
+    snapshot = cluster(
+        node("a", cpu="4"),
+        node("b", cpu="3", memory="1Gi"),
+        pod("first").req(cpu="3").priority(10),
+        pod("second").req(cpu="4").priority(10),
+        *(pod(f"small-{k}").req(cpu="1") for k in range(3)),
+    )
+    assert "2 fewer running pods (intended: higher priorities win)" in text_of(COMMANDS[command](snapshot))
+
+
+@pytest.mark.parametrize("command", ["solve", "compare"])
+def test_gang_that_greedy_keeps_is_a_loss_in_the_verdict_with_its_option(command):
+    snapshot = cluster(
+        group("train", gang=2),
+        *(node(name, cpu="4").label(rack=name) for name in "ab"),
+        *(pod(f"train-{name}").req(cpu="4").label(app="train").member("train").on(name) for name in "ab"),
+        group("urgent", "rack", gang=1, priority=10),
+        pod("member").req(cpu="4").priority(10).member("urgent"),
+    )
+    text = text_of(COMMANDS[command](snapshot))
+    assert "; 1 more broken gang (protect with --never-evict)." in text
+    assert "Break (1 running gang) default/train keeps 1 of minCount 2" in text
+    limits = EvictionLimits(never=(PodSelector("app=train"),))
+    assert "gang" not in text_of(COMMANDS[command](replace(snapshot, limits=limits)))
+
+
+def test_gang_that_greedy_breaks_too_is_counted_but_is_no_loss():
+    assert "1 gang broken" in text_of(ks.greedy(BROKEN_GANG))
+    text = text_of(COMMANDS["compare"](BROKEN_GANG))
+    assert "running gangs broken 1 1" in text
+    assert "Worse" not in text

@@ -133,7 +133,7 @@ def test_equal_and_not_proven_claims_nothing():
 
 def test_inadmissible_greedy_outcome_is_reported():
     text = report(comparison(greedy={"admissible": False}))
-    assert "It makes an eviction that no plan may" in text
+    assert "It preempts in a way that other plans may not" in text
     assert "Greedy is optimal here" not in text
 
 

@@ -91,10 +91,35 @@ def test_verdict_has_both_gains_and_every_loss_with_its_option(n_notes):
         "dump.yaml: The best plan found schedules 20 more pods of priority 30 than greedy. Under "
         "kube-scheduler's preemption rules, a plan schedules 5 more pods of priority 30 than greedy. "
         "Worse than greedy: 1 more PDB violation (forbid with --max-violations 1); 30 more evictions (forbid "
-        "with --max-evictions 40); 10 fewer running pods (avoid with --rights kube-scheduler). "
+        "with --max-evictions 40); 10 fewer running pods (intended: higher priorities win). "
         "greedy same-rules optimal"
     )
     assert "of priority 0 50 50 10 (-40)" in text
+
+
+@pytest.mark.parametrize("n_notes", [0, 9])
+def test_crowded_comparison_of_a_small_round_lists_every_pod_with_its_node(n_notes):
+    optimal = plan("optimal", 14, 5, 1).model_copy(update={"unschedulable": ()})
+    lines = screen(comparison_report(COMPARISON.model_copy(update={"optimal": optimal})), ["note"] * n_notes)
+    text = joined(lines)
+    assert len(lines) + n_notes <= 38
+    for pod in optimal.placed():
+        assert re.search(rf"{pod}(, [\w/-]+)* on n\b", text)
+    for each in optimal.evictions:
+        assert re.search(rf"{each.pod}(, [\w/-]+)* from n\b", text)
+    assert "Not all pods are listed" not in text
+
+
+@pytest.mark.parametrize("n_notes", [0, 30])
+@pytest.mark.parametrize("command", ["solve", "compare"])
+def test_large_round_keeps_nodes_beside_names_and_names_the_option_for_the_rest(command, n_notes):
+    optimal = plan("optimal", 120, 70, 0)
+    comparison = COMPARISON.model_copy(update={"optimal": optimal})
+    report = plan_report(optimal) if command == "solve" else comparison_report(comparison)
+    text = joined(screen(report, ["note"] * n_notes))
+    assert re.search(r"Bind now \(50 pods\):? [^;]+ on n\b", text)
+    assert re.search(r"Evict \(70 pods\):? [^;]+ from n\b", text)
+    assert "Not all pods are listed: --all lists each with its node" in text
 
 
 def test_rights_that_were_not_counted_qualify_the_headline_of_a_crowded_screen():

@@ -80,13 +80,13 @@ def test_unproven_plan_names_its_first_gap():
         {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False},
     ]
     assert report(status="FEASIBLE", tiers=tiers).splitlines()[1] == (
-        "best plan found in 0.4 s; scheduled pods of priority 0: 12, at most 15 (gap 3)"
+        "best plan found in 0.4 s; scheduled pods of priority 0: 12, the optimum has 12 to 15"
     )
 
 
 def test_only_an_unproven_plan_suggests_more_time():
     tier = {"name": "scheduled[priority=0]", "sense": "max", "value": 12, "bound": 15, "proven": False}
-    assert "a longer --time-limit (or --work-limit) may narrow the gap" in report(
+    assert "a longer --time-limit (or --work-limit) may improve or prove" in report(
         status="FEASIBLE", tiers=[tier]
     )
     assert "--time-limit" not in report()
@@ -94,7 +94,7 @@ def test_only_an_unproven_plan_suggests_more_time():
 
 def test_minimised_tier_shows_lower_bound():
     tier = {"name": "evicted[priority=0,victim=-5]", "sense": "min", "value": 4, "bound": 1, "proven": False}
-    assert "evictions of priority -5 to place priority 0: 4, at least 1 (gap 3)" in report(
+    assert "evictions of priority -5 to place priority 0: 4, the optimum has 1 to 4" in report(
         status="FEASIBLE", tiers=[tier]
     )
 
@@ -161,8 +161,8 @@ def test_rights_that_were_not_counted_are_in_the_verdict():
 
 
 def test_placements_on_many_nodes_are_grouped_by_workload():
-    bindings = [{"pod": f"shop/web-{i}", "node": f"n{i:03}"} for i in range(100)]
+    bindings = [{"pod": f"shop/web-{i}", "node": f"n{i:03}"} for i in range(300)]
     text = report(bindings=bindings, nominations=[])
-    assert "shop/web-* (100)   on n000, n001 and 98 more" in text
-    assert "Bind now (100 pods)" in text
+    assert "shop/web-* (300)   on n000, n001 and 298 more" in text
+    assert "Bind now (300 pods)" in text
     assert "n040" not in text

@@ -121,7 +121,7 @@ def test_unproven_tier_is_marked_open_with_its_gap():
     after = scenario.after.model_copy(update={"optimal": plan})
     scenario = scenario.model_copy(update={"tiers": tuple(tiers), "after": after})
     page = render(result.model_copy(update={"scenarios": (scenario,)}))
-    assert "scheduled pods of priority 10: 0, at most 1 (gap 1)" in " ".join(page.split())
+    assert "scheduled pods of priority 10: 0, the optimum has 0 to 1" in " ".join(page.split())
     assert "1 (open)" in page
     assert "after the change: 2 pods left pending (not proven optimal)" in page
 
