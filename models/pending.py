@@ -104,7 +104,7 @@ class Amount(PlanModel):
 
 
 class Holder(PlanModel):
-    """A pod, or the `pods` of a namespace, with the amount that they request on a node; 0 for devices."""
+    """A pod, or the `pods` of a namespace, with the amount that they request on a node."""
 
     name: str
     amount: int
@@ -250,8 +250,8 @@ class PendingCause(SparseModel):
     """A root cause, the pods that it keeps pending, and their fixes. The `remedy` has not been tried.
 
     `text` and `remedy` put `fact` into words. `fixes` is None unless the search for them gave an answer.
-    `unconfirmed` is the best change that is no fix, if it is worth checking. Only the summary of `explain`
-    has a `conflict`: the rules that together keep its first workload pending, if they were proven.
+    `unconfirmed` is the best change that is no fix, if it is worth checking. `conflict` has the rules that
+    together keep its first workload pending, if they were proven.
     """
 
     omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed", "conflict")

@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
     from ...models.kubernetes.pod import Pod
     from ...models.kubernetes.resource_api import ResourceClaim
+    from ...models.plan import Plan
     from ...models.snapshot import Snapshot
 
 
@@ -47,6 +48,11 @@ def with_new_pods_running(snapshot: Snapshot) -> Snapshot:
     }
     if not nodes:
         return snapshot
+    return with_pods_running(snapshot, plan, nodes)
+
+
+def with_pods_running(snapshot: Snapshot, plan: Plan, nodes: Mapping[str, str]) -> Snapshot:
+    """Start some pods on their `nodes`, with the volumes and devices that a plan gives them."""
     status, objects = PodStatus(phase="Running", start_time=snapshot.now), plan.objects or PlanObjects()
 
     def running(pod: Pod) -> Pod:

@@ -1,4 +1,4 @@
-"""Take the causes of `explain` from the minimal conflicts of `explain --why`, one for each class of pods.
+"""Take the causes of pending pods from the minimal conflicts of `explain --why`, one for each class of pods.
 
 The filters blame the rule that removes the last node. If the conflict agrees, their cause stays, since it has
 the numbers and objects.
@@ -9,23 +9,26 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from functools import cached_property
-from itertools import zip_longest
+from itertools import islice, zip_longest
 from typing import TYPE_CHECKING, Final
 
 from ....framework.build import build_cluster
 from ....framework.definitions import names
 from ....framework.rules.composites import job_of
+from ....models.lifecycle.budget_status import with_recounted_budgets
 from ....models.lifecycle.daemons import is_daemon
 from ....models.lifecycle.owners import owner_key
+from ....models.lifecycle.pod_removal import without_pods
 from ....models.pending import ConflictRule
+from ....solver.deadline import NEVER
+from ....solver.options import SolveOptions
 from ...causes.details import details_of
 from ...causes.facts import fact
 from ...causes.grouping import MAX_DETAILED
-from ...disruption.new_pods import with_new_pods_running
-from ..why.placeable import options_for_step
+from ...causes.summary import pending_causes
+from ...disruption.new_pods import with_pods_running
 from ..why.subjects import group_subject, pod_subject
 from .blocking import core_of
-from .question import SMALL_NODES
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence
@@ -33,15 +36,16 @@ if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
     from ....models.fact_rules import FactRule
     from ....models.pending import PendingCause
+    from ....models.plan import Plan
+    from ....models.snapshot import Snapshot
     from ....solver.deadline import Deadline
-    from ....solver.options import SolveOptions
     from ....solver.plans.outcome import SolvedRound
     from ..why.reasons import Reason, Subject
 
-_MIN_ROUNDS: Final = 3
-"""Counting needs the time of this many greedy rounds."""
-_SEARCH_ROUNDS: Final = 24
-"""In a large cluster, a search needs the time of this many."""
+_COUNTED_PODS: Final = 2_000
+"""The pods that counting may read for a finished plan. Each class reads all, so a larger round gets none."""
+_MIN_PODS: Final = 200
+"""A class costs at least as much as reading this many."""
 _UNFILTERED: Final = ("held", "rejected", "quota", "order", "terminating")
 """The kinds of causes that do not come from narrowing the nodes, and so need no conflict."""
 _BLAMED_KINDS: Final[dict[FactRule, set[str]]] = {
@@ -68,36 +72,52 @@ _FILTER_BY_KIND: Final = {
 }
 
 
-class Conflicts:
-    """The conflicts of the causes of kube-scheduler's round. Those not yet found count as unproven."""
+def causes_with_conflicts(
+    solved: SolvedRound, better: Plan | None = None, deadline: Deadline = NEVER
+) -> tuple[PendingCause, ...]:
+    """Return the `pending_causes` of a finished plan. Its search has had the time, so this only counts."""
+    causes = pending_causes(solved, better)
+    conflicts = Conflicts(solved, causes)
+    for key in islice(conflicts.pods(), _COUNTED_PODS // max(len(solved.cluster.pods), _MIN_PODS)):
+        if not deadline.expired:
+            conflicts.find(key, SolveOptions(), deadline, counting_only=True)
+    return tuple(conflicts.causes(divides_all=False))
 
-    def __init__(self, greedy: SolvedRound, causes: Sequence[PendingCause]) -> None:
-        self._greedy, self._causes = greedy, causes
+
+class Conflicts:
+    """The conflicts of the causes of a plan. Those not yet found count as unproven."""
+
+    def __init__(self, solved: SolvedRound, causes: Sequence[PendingCause]) -> None:
+        self._solved, self._causes = solved, causes
+        self._placed = solved.plan.placed()
         self._classes = [self._by_class(cause) for cause in causes[:MAX_DETAILED]]
         self._cores: dict[str, Sequence[Reason]] = {}  # by the first pod of a class
 
-    def search(self, options: SolveOptions, deadline: Deadline) -> None:
-        """Find the conflict of each cause's first class, then of its second, while there is time."""
-        cluster, plan = self._greedy.cluster, self._greedy.plan
-        for key in (pods[0] for classes in zip_longest(*self._classes) for pods in classes if pods):
-            if deadline.remaining <= _MIN_ROUNDS * plan.stats.wall_seconds or deadline.expired:
-                return
-            is_short = deadline.remaining < _SEARCH_ROUNDS * plan.stats.wall_seconds
-            counts = is_short and cluster.n_nodes > SMALL_NODES
-            limited = options_for_step(options, deadline)
-            core = core_of(self._subject(cluster, key), limited, deadline, counting_only=counts)
-            if not (core or counts or plan.evictions or deadline.expired) and plan.bindings:
-                core = core_of(self._subject(self._settled, key), limited, deadline, counting_only=False)
-            self._cores[key] = core
+    def pods(self) -> Iterator[str]:
+        """Yield a pod of each cause's first class, then of its second, and so on."""
+        return (pods[0] for classes in zip_longest(*self._classes) for pods in classes if pods)
 
-    def causes(self) -> list[PendingCause]:
-        """Return the causes, divided if their classes have other conflicts; most pods first."""
+    def find(self, key: str, options: SolveOptions, deadline: Deadline, *, counting_only: bool) -> None:
+        """Look for a pod's conflict before the plan, and else after it, as others have taken its place."""
+        core = core_of(
+            self._subject(self._solved.cluster, key), options, deadline, counting_only=counting_only
+        )
+        if not (core or deadline.expired) and (cluster := self._after_plan(key)):
+            core = core_of(self._subject(cluster, key), options, deadline, counting_only=counting_only)
+        self._cores[key] = core
+
+    def causes(self, *, divides_all: bool) -> list[PendingCause]:
+        """Return the causes, most pods first.
+
+        Classes whose conflicts replace a cause get their own; with `divides_all`, so do all that differ.
+        """
         pairs = zip_longest(self._causes, self._classes)
-        return sorted((part for pair in pairs for part in self._parts(*pair)), key=lambda c: -len(c.pods))
+        parts = (part for pair in pairs for part in self._parts(*pair, divides_all=divides_all))
+        return sorted(parts, key=lambda cause: -len(cause.pods))
 
     def _by_class(self, cause: PendingCause) -> list[list[str]]:
         """Divide a cause's pods. Those of a gang, or of a DaemonSet, stay together."""
-        cluster, classes = self._greedy.cluster, defaultdict["Hashable", list[str]](list)
+        cluster, classes = self._solved.cluster, defaultdict["Hashable", list[str]](list)
         for key in () if cause.kind in _UNFILTERED else cause.pods:
             info = cluster.pods[cluster.pod_index[key]]
             own = owner_key(info.pod) if is_daemon(info.pod) else info.cls_ignoring_claims
@@ -106,18 +126,36 @@ class Conflicts:
 
     def _subject(self, cluster: Cluster, key: str) -> Subject:
         """Return a pod, or its group if none of that is placed."""
-        group, placed = job_of(cluster, i := cluster.pod_index[key]), self._greedy.plan.placed()
-        if group and not any(cluster.pods[j].key in placed for j in group.members):
+        group = job_of(cluster, i := cluster.pod_index[key])
+        if group and not any(cluster.pods[j].key in self._placed for j in group.members):
             return group_subject(cluster, group)
         return pod_subject(cluster, i)
 
     @cached_property
-    def _settled(self) -> Cluster:
-        """The cluster in which the placed pods run, for a pod whose place they have taken."""
-        cluster, placed = self._greedy.cluster, frozenset(self._greedy.plan.placed())
-        return build_cluster(with_new_pods_running(replace(cluster.snapshot, expanded=placed)), like=cluster)
+    def _settled(self) -> Snapshot | None:
+        """The cluster in which the plan's pods run and its victims are gone, if that is another one."""
+        plan, before = self._solved.plan, self._solved.cluster.snapshot
+        if not self._placed or any(step.deallocate for step in plan.steps):
+            return None
+        gone = {key for step in plan.steps if (key := step.leave or step.mark)}
+        running = {key: node for key, node in self._placed.items() if key not in gone}
+        after = with_recounted_budgets(before, without_pods(before, gone, ()))
+        return with_pods_running(after, plan, running)
 
-    def _parts(self, cause: PendingCause, classes: list[list[str]] | None) -> Iterator[PendingCause]:
+    def _after_plan(self, key: str) -> Cluster | None:
+        """Return that cluster, in which only a pod and its group are still pending."""
+        cluster, snapshot = self._solved.cluster, self._settled
+        if snapshot is None:
+            return None
+        group = job_of(cluster, cluster.pod_index[key])
+        own = {cluster.pods[j].key for j in group.members} if group else {key}
+        pods = tuple(pod for pod in snapshot.pods if pod.spec.node_name or pod.key in own)
+        is_present = any(pod.key == key for pod in pods)  # greedy may evict a pod that it has placed
+        return build_cluster(replace(snapshot, pods=pods), like=cluster) if is_present else None
+
+    def _parts(
+        self, cause: PendingCause, classes: list[list[str]] | None, *, divides_all: bool
+    ) -> Iterator[PendingCause]:
         if not classes:
             yield cause if cause.kind in _UNFILTERED else cause.model_copy(update={"conflict": ()})
             return
@@ -125,14 +163,16 @@ class Conflicts:
         # A class that there was no time for stays with the first one, as long as the filters' cause does.
         default = () if _contradicts(first, cause) else first
         for pods in classes:
-            parts[frozenset((each.kind, each.field) for each in self._cores.get(pods[0], default))] += pods
+            core = self._cores.get(pods[0], default)
+            rules = core if divides_all or _contradicts(core, cause) else ()
+            parts[frozenset((each.kind, each.field) for each in rules)] += pods
         for pods in parts.values():
             members = set(pods)
             yield self._part(cause, tuple(key for key in cause.pods if key in members))
 
     def _part(self, cause: PendingCause, pods: tuple[str, ...]) -> PendingCause:
         """Return a cause for some of its pods. A conflict that blames other rules replaces its fact."""
-        core, cluster = self._cores.get(pods[0], ()), self._greedy.cluster
+        core, cluster = self._cores.get(pods[0], ()), self._solved.cluster
         rules = tuple(ConflictRule(kind=each.kind, object=each.object, text=each.text) for each in core)
         update: dict[str, object] = {"pods": pods, "conflict": rules}
         filters = None
@@ -142,7 +182,7 @@ class Conflicts:
             filters = {_FILTER_BY_KIND.get(each.kind) for each in core}
         if cause.details and (filters or pods[0] != cause.pods[0]):
             i = cluster.pod_index[pods[0]]
-            update["details"] = details_of(self._greedy.end, i, lambda j: cluster.pods[j].key, only=filters)
+            update["details"] = details_of(self._solved.end, i, lambda j: cluster.pods[j].key, only=filters)
         return cause.model_copy(update=update)
 
 

@@ -20,6 +20,7 @@ from ....models.lifecycle.pod_removal import without_pods
 from ....models.pending import Fix
 from ....solver.api import solve_greedy_round
 from ...interruption import Interruption
+from ..why.placeable import options_for_step
 from .confirmation import TRY_ROUNDS, Confirmation
 from .conflicts import Conflicts
 from .extensions import candidates
@@ -43,6 +44,8 @@ _MAX_CAUSES: Final = 10
 _MAX_REPLICAS: Final = 100
 _SEARCH_ROUNDS: Final = 24
 """In a large cluster, a cause is searched only if its share of the time is this many greedy rounds."""
+_COUNTING_ROUNDS: Final = 3
+"""Counting a conflict needs the time of this many."""
 _CHECK_ROUNDS: Final = 4
 """The greedy rounds that are kept for checking the search's suggestions."""
 _MAX_TRIES: Final = 2
@@ -62,9 +65,14 @@ def with_fixes(
     options = replace(options, limits=EvictionLimits(), prefer="none")  # the snapshot has the limits
     round_seconds = greedy.plan.stats.wall_seconds
     cutoff = deadline.reserving(_CHECK_ROUNDS * round_seconds)
+    end = cutoff.fraction(_CONFLICT_SHARE)
     with Interruption() as interruption:
-        conflicts.search(options, cutoff.fraction(_CONFLICT_SHARE))
-    causes = conflicts.causes()
+        for key in conflicts.pods():
+            if end.expired or end.remaining <= _COUNTING_ROUNDS * round_seconds:
+                break
+            counts = _is_hurried(greedy, end.remaining)
+            conflicts.find(key, options_for_step(options, end), end, counting_only=counts)
+    causes = conflicts.causes(divides_all=True)
     if interruption.occurred:
         return tuple(causes), True
     positions = [
@@ -88,8 +96,7 @@ def with_fixes(
             snapshot, greedy, subject, (), wanted, options, apply_changes, cutoff, confirmation
         )
         seconds = cutoff.remaining / (len(positions) - examined)
-        is_hurried = greedy.cluster.n_nodes > SMALL_NODES and seconds < _SEARCH_ROUNDS * round_seconds
-        if is_hurried or _overdue(cause):
+        if _is_hurried(greedy, seconds) or _overdue(cause):
             changes = list(islice(_placing(question, cause, confirmation), 1))
         elif question.run(max(seconds, 2 * _CHECK_ROUNDS * round_seconds), watch):
             return tuple(causes), True
@@ -104,6 +111,10 @@ def with_fixes(
         update = {"fixes": fixes if is_answered else None, "unconfirmed": _worth_checking(changes, fixes)}
         causes[k] = cause.model_copy(update=update)
     return tuple(causes), False
+
+
+def _is_hurried(greedy: SolvedRound, seconds: float) -> bool:
+    return greedy.cluster.n_nodes > SMALL_NODES and seconds < _SEARCH_ROUNDS * greedy.plan.stats.wall_seconds
 
 
 def _after_terminations(greedy: SolvedRound) -> SolvedRound:
