@@ -10,19 +10,22 @@ from typing import TYPE_CHECKING, NamedTuple
 import numpy as np
 
 from ...framework.dra.allocation_cache import FITS, AllocationCache
+from ...framework.dra.capacity import capacities, is_within
+from ...framework.dra.extended import device_backed_resources
 from ...framework.dra.index import device_index
 from ...framework.dra.pod_claims import UnusableClaimError
 from ...framework.dra.search import DOCUMENTED_RULES
 from ...framework.dra.taints import tolerated
 from ...framework.index.caches import Dependency, cached
-from ...models.pending import MAX_NAMES, first_names
+from ...models.kubernetes.quantity import format_quantity
+from ...models.pending import MAX_NAMES, Amount, first_names
 from .facts import fact
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from ...framework.definitions.arrays import Bools
-    from ...framework.dra.claims import Alternative, ClaimSpec
+    from ...framework.definitions.arrays import Bools, Ints
+    from ...framework.dra.claims import Alternative, ClaimSpec, Request
     from ...framework.dra.devices import Device
     from ...framework.dra.index import DeviceIndex
     from ...framework.dra.state import ClaimState
@@ -98,13 +101,124 @@ def _unconstrained(cluster: Cluster, keys: tuple[str, ...]) -> AllocationCache:
     return AllocationCache(index.inventory, tuple(map(index.specs.of, devices)), DOCUMENTED_RULES)
 
 
+def _unallocated_requests(state: State, i: int) -> list[Request]:
+    index, claims = device_index(state.cluster), state.claims
+    if index is None or claims is None:
+        return []
+    specs = (index.spec(claim.key) for claim in index.claims_of(i) if claim.key not in claims.allocations)
+    return [request for spec in specs for request in spec.requests]
+
+
+def requested_devices(state: State, i: int) -> Iterator[str]:
+    """Yield the amounts that pod i needs, such as `2 gpu`; of a prioritised list, the last resort."""
+    for wanted in (request.alternatives[-1] for request in _unallocated_requests(state, i)):
+        shares = [
+            f"{format_quantity(amount)} {_capacity_name(wanted, name)}"
+            for name, amount in wanted.capacity_requests.items()
+        ]
+        count = "all" if wanted.all_devices else wanted.count
+        yield from shares if shares and count == 1 else [f"{count} {wanted.device_class}"]
+    for name in device_backed_resources(state.cluster, i):
+        yield f"{state.cluster.pods[i].request[state.cluster.resource_index[name]]} {name}"
+
+
+def _capacity_name(wanted: Alternative, name: str) -> str:
+    return f"{wanted.device_class}/{name.rpartition('/')[2]}"
+
+
+def nearest_by_devices(state: State, i: int, nodes: Bools) -> tuple[int, list[Amount], dict[int, int]]:
+    """Return the node that lacks the fewest devices for pod i, what it lacks, and who holds the first of it.
+
+    It may lack none, if a constraint or a shared counter is in the way.
+    """
+    index, claims, numbers = device_index(state.cluster), state.claims, np.flatnonzero(nodes)
+    alike = defaultdict(list)
+    for wanted in (request.alternatives[-1] for request in _unallocated_requests(state, i)):
+        alike[wanted.selection, *wanted.capacity_requests.items()].append(wanted)
+    if index is None or claims is None or not alike:
+        return int(numbers[0]), [], {}
+    supplies = [_DeviceSupply(index, claims, requests) for requests in alike.values()]
+    lacking = np.array([np.maximum(each.needed - each.free, 0) for each in supplies])
+    lacking_if_idle = np.array([np.maximum(each.needed - each.total, 0) for each in supplies])
+    n = int(numbers[np.lexsort((lacking.sum(axis=0)[numbers], lacking_if_idle.sum(axis=0)[numbers]))[0]])
+    short = [each.on(n, nodes) for k, each in enumerate(supplies) if lacking[k, n]]
+    _, held = short[0] if short else supplies[0].on(n, nodes)
+    return n, [amount for amount, _ in short], {j: held[j] for j in sorted(held) if state.node_of[j] >= 0}
+
+
+class _DeviceSupply:
+    """By node: the devices `needed` for some equal requests, the `total` that match, and the `free` ones."""
+
+    def __init__(self, index: DeviceIndex, claims: ClaimState, requests: Sequence[Alternative]) -> None:
+        self._index, self._claims, self._wanted = index, claims, requests[0]
+        wanted, inventory = requests[0], index.inventory
+        matching = {device.content for device in inventory.contents if _requests_for(device, [wanted])}
+        self._devices = [
+            each
+            for each in inventory.devices
+            if each.content in matching and wanted.consumption(each) is not None
+        ]
+        self.total: Ints = np.zeros(index.cluster.n_nodes, dtype=np.int64)
+        self.free = self.total.copy()
+        for device in self._devices:
+            reaching = _nodes_of(index, device)
+            self.total[reaching] += 1
+            self.free[reaching] += self._is_free(device)
+        count = sum(each.count for each in requests)
+        self.needed = np.maximum(self.total, 1) if wanted.all_devices else np.full_like(self.total, count)
+
+    def _is_free(self, device: Device) -> bool:
+        return (
+            not self._claims.in_use(device.identity)
+            and tolerated(device.taints, self._wanted.tolerations)
+            and is_within(self._claims.consumed(device.identity), self._wanted.usage_limits(device))
+        )
+
+    def on(self, n: int, nodes: Bools) -> tuple[Amount, Counter[int]]:
+        """Return the numbers of node n, and the amount that each pod holds there."""
+        here = np.arange(len(nodes)) == n
+        devices = [each for each in self._devices if _is_on(self._index, each, here)]
+        if self.needed[n] == 1 and not self.free[n] and (shares := list(self._exhausted(devices))):
+            amount, device, capacity = max(shares, key=lambda share: share[0].free / share[0].needed)
+            return amount, self._held([device], capacity)
+        amount = Amount(
+            resource=self._wanted.device_class,
+            needed=int(self.needed[n]),
+            free=int(self.free[n]),
+            allocatable=int(self.total[n]),
+            total_free=sum(self._is_free(each) for each in self._devices if _is_on(self._index, each, nodes)),
+        )
+        return amount, self._held(devices)
+
+    def _exhausted(self, devices: Sequence[Device]) -> Iterator[tuple[Amount, Device, str]]:
+        """Yield the capacities of shared devices that have too little left. A request cannot add them up."""
+        for device in (each for each in devices if each.shared):
+            published, used = (
+                capacities(device.spec, device.id.driver),
+                self._claims.consumed(device.identity),
+            )
+            for name, needed in (self._wanted.consumption(device) or {}).items():
+                total = published[name].value
+                if needed.denominator == 1 and needed > (left := total - used.get(name, 0)) >= 0:
+                    resource, free = _capacity_name(self._wanted, name), int(left)
+                    numbers = {"needed": int(needed), "free": free, "allocatable": int(total)}
+                    yield Amount(resource=resource, total_free=free, **numbers), device, name
+
+    def _held(self, devices: Sequence[Device], capacity: str = "") -> Counter[int]:
+        ids, held = {device.id for device in devices}, Counter[int]()
+        for key, allocation in self._claims.allocations.items():
+            for result in (each for each in allocation.results if each.id in ids and not each.admin):
+                amount = int(dict(result.consumed).get(capacity, 0)) if capacity else 1
+                held.update({j: amount for j in self._claims.reserved.get(key, ()) if isinstance(j, int)})
+        return held
+
+
 def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
     """Return what keeps devices on some nodes from pod i, other than pods that use them."""
     index, claims = device_index(state.cluster), state.claims
     if index is None or claims is None:
         return ()
-    specs = (index.spec(claim.key) for claim in index.claims_of(i) if claim.key not in claims.allocations)
-    wanted = [each for spec in specs for request in spec.requests for each in request.alternatives]
+    wanted = [each for request in _unallocated_requests(state, i) for each in request.alternatives]
     matching = {device.content for device in index.inventory.contents if _requests_for(device, wanted)}
     devices = [
         device
@@ -126,10 +240,19 @@ def _requests_for(device: Device, wanted: Sequence[Alternative]) -> list[Alterna
     return [each for each in wanted if each.selection and each.selection.match(device) is True]
 
 
-def _is_on(index: DeviceIndex, device: Device, nodes: Bools) -> bool:
+def _nodes_of(index: DeviceIndex, device: Device) -> list[int] | Bools:
+    """Return the numbers or the mask of the nodes that reach a device."""
+    cluster = index.cluster
     if name := device.slice.spec.node_name:
-        return name in index.cluster.node_index and bool(nodes[index.cluster.node_index[name]])
-    return all(mask is None or (mask & nodes).any() for mask in (device.slice.nodes, device.nodes))
+        return [cluster.node_index[name]] if name in cluster.node_index else []
+    nodes = np.ones(cluster.n_nodes, dtype=np.bool_)
+    for mask in (device.slice.nodes, device.nodes):
+        nodes &= True if mask is None else mask
+    return nodes
+
+
+def _is_on(index: DeviceIndex, device: Device, nodes: Bools) -> bool:
+    return bool(nodes[_nodes_of(index, device)].any())
 
 
 def _idle_devices(

@@ -17,7 +17,7 @@ from ...models.lifecycle.daemons import belongs_to_node
 from ...models.lifecycle.node_states import role_of
 from ...models.lifecycle.owners import with_spec
 from ...models.pending import MAX_NAMES, Amount, CauseDetails, GangSize, Holder, NoPreemption, Rejection
-from .claims import device_facts
+from .claims import device_facts, nearest_by_devices
 from .facts import fact
 from .gangs import StuckMember, stuck_member
 from .guards import Guards
@@ -27,7 +27,7 @@ from .shortages import checked_requests
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterator
 
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.podinfo import PodInfo
     from ...framework.plugins.base import FilterPlugin
     from ...framework.rules.groups import Group
@@ -92,38 +92,38 @@ def _filter_details(
 ) -> CauseDetails:
     """Return the numbers of a filter that has `rejected` the last nodes, on the nearest one in `focus`."""
     state, i, nodes = filters.state, filters.pod, rejected if focus is None else focus
-    details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
     amounts: list[Amount] = []
-    holders: tuple[Holder, ...] = ()
+    usage: dict[int, int] = {}
+    facts: tuple[Fact, ...] = ()
+    second = None
     if plugin.name == names.NODE_RESOURCES_FIT:
         n, amounts = _nearest_by_resources(filters, plugin, nodes)
-        holders = _holders(state, i, n, amounts[0].resource, key_of) if amounts else ()
         if amounts:
-            facts = (*_too_small(state, nodes, amounts[0]), *_idle_relatives(state, i, amounts[0].resource))
-            details = details.model_copy(update={"facts": facts[:MAX_NAMES]})
+            first, usage = amounts[0], _usage(state, n, amounts[0].resource)
+            facts = (*_too_small(state, nodes, first), *_idle_relatives(state, i, first.resource))[:MAX_NAMES]
+            if (lacking_others := nodes & (_free(state, first.resource) >= first.needed)).any():
+                second = _resource_rejection(filters, plugin, lacking_others, key_of)
     elif plugin.name == names.DYNAMIC_RESOURCES:
-        users = [j for j in _pods_on(state, nodes) if state.cluster.pods[j].pod.spec.resource_claims]
-        users.sort(key=lambda j: (not state.terminating[j], state.cluster.pods[j].initial_node < 0))
-        n = int(state.node_of[users[0]] if users else nodes.argmax())
-        on_node = [j for j in users if state.node_of[j] == n][:MAX_NAMES]
-        holders = tuple(
-            Holder(name=key_of(j), amount=0, terminating=bool(state.terminating[j])) for j in on_node
-        )
-        details = details.model_copy(update={"facts": device_facts(state, i, rejected)})
+        n, amounts, usage = nearest_by_devices(state, i, nodes)
+        if amounts and not amounts[0].allocatable and focus is None:  # the nodes that have some are full too
+            eligible = filters.suitable & filters.tolerated & (True if among is None else among)
+            nodes = eligible & ~filters.passing(plugin, eligible)
+            n, amounts, usage = nearest_by_devices(state, i, nodes)
+        facts = device_facts(state, i, rejected)
     else:
         n = min(
             np.flatnonzero(nodes)[:_MAX_NODES].tolist(),
             key=lambda n: sum(item.gap for item in filters.rejection(plugin, n)[1]),
         )
-    return details.model_copy(
-        update={
-            "nearest": _rejection(filters, plugin, n),
-            "amounts": tuple(amounts),
-            "holders": holders,
-            "second": _second_rule(
-                filters, plugin, ~rejected if among is None else among & ~rejected, key_of
-            ),
-        }
+    return CauseDetails(
+        pod=key_of(i),
+        candidates=int(nodes.sum()),
+        nearest=_rejection(filters, plugin, n),
+        amounts=tuple(amounts),
+        holders=_holders(state, i, usage, amounts, key_of),
+        second=second
+        or _second_rule(filters, plugin, ~rejected if among is None else among & ~rejected, key_of),
+        facts=facts,
     )
 
 
@@ -196,7 +196,7 @@ def _too_small(state: State, nodes: Bools, best: Amount) -> tuple[Fact, ...]:
     if best.resource == _PODS or best.needed > best.allocatable:
         return ()
     r = cluster.resources.index(best.resource)
-    is_freer = cluster.allocatable[r] - state.requested[r] > best.free
+    is_freer = _free(state, best.resource) > best.free
     small = np.flatnonzero(nodes & is_freer & (cluster.allocatable[r] < best.needed))
     hosts = [cluster.node_names[n] for n in small[:MAX_NAMES]]
     return (fact("too-small", *hosts, count=len(small), resource=best.resource),) if hosts else ()
@@ -222,16 +222,30 @@ def _pods_on(state: State, nodes: Bools) -> list[int]:
     return pods
 
 
-def _usage(state: State, j: int, resource: str) -> int:
-    return 1 if resource == _PODS else state.cluster.pods[j].usage[state.cluster.resources.index(resource)]
+def _free(state: State, resource: str) -> Ints:
+    cluster = state.cluster
+    if resource == _PODS:
+        return np.asarray(cluster.allowed_pods - state.pod_count)
+    r = cluster.resources.index(resource)
+    return np.asarray(cluster.allocatable[r] - state.requested[r])
 
 
-def _holders(state: State, i: int, n: int, resource: str, key_of: Callable[[int], str]) -> tuple[Holder, ...]:
-    """Return the pods that request most of a resource on node n, or their namespaces if they are many."""
+def _usage(state: State, n: int, resource: str) -> dict[int, int]:
+    """Return how much of a resource each pod on node n requests."""
+    if resource == _PODS:
+        return dict.fromkeys(state.pods_on(n), 1)
+    pods, r = state.cluster.pods, state.cluster.resources.index(resource)
+    return {j: pods[j].usage[r] for j in state.pods_on(n) if pods[j].usage[r]}
+
+
+def _holders(
+    state: State, i: int, usage: dict[int, int], amounts: list[Amount], key_of: Callable[[int], str]
+) -> tuple[Holder, ...]:
+    """Return the pods that use most of the first amount, or their namespaces if they are many."""
     pods = state.cluster.pods
-    usage = {j: amount for j in state.pods_on(n) if (amount := _usage(state, j, resource))}
+    is_slots = bool(amounts) and amounts[0].resource == _PODS
     is_by_namespace = len(usage) > MAX_NAMES and (
-        resource == _PODS or any(pods[j].namespace != pods[i].namespace for j in usage)
+        is_slots or any(pods[j].namespace != pods[i].namespace for j in usage)
     )
     largest = max(usage.values(), default=0)
     members: dict[str, list[int]] = defaultdict(list)
@@ -273,12 +287,19 @@ def _second_rule(
     if plugin.name == names.NODE_RESOURCES_FIT and counts[n] > 1:  # such a node is no alternative
         return None
     second = plugins[int(rejects[:, n].argmax())]
-    rejection = _rejection(filters, second, n)
     if second.name != names.NODE_RESOURCES_FIT:
-        return rejection
-    _, amounts = _nearest_by_resources(filters, second, np.arange(len(nodes)) == n)
-    holders = _holders(filters.state, filters.pod, n, amounts[0].resource, key_of) if amounts else ()
-    return rejection.model_copy(update={"holders": holders})
+        return _rejection(filters, second, n)
+    return _resource_rejection(filters, second, np.arange(len(nodes)) == n, key_of)
+
+
+def _resource_rejection(
+    filters: PodFilters, plugin: FilterPlugin, nodes: Bools, key_of: Callable[[int], str]
+) -> Rejection:
+    """Return the nearest of some nodes that lack resources, with the holders of the scarcest one."""
+    n, amounts = _nearest_by_resources(filters, plugin, nodes)
+    usage = _usage(filters.state, n, amounts[0].resource) if amounts else {}
+    holders = _holders(filters.state, filters.pod, usage, amounts, key_of)
+    return _rejection(filters, plugin, n).model_copy(update={"holders": holders})
 
 
 def _are_alike(one: PodInfo, other: PodInfo) -> bool:

@@ -35,12 +35,16 @@ def root_causes(state: State, pods: Iterable[int], among: Bools | None = None) -
         class_key, key = (info.cls, status), (equivalence_key(cluster, state, i), status)
         cause = shared.get(key) or shared.get(class_key)
         # Gates and the names of objects may differ within a class.
-        if cause is None or cause.kind == "held" or (cause.fact.objects and cause.kind != "gang"):
+        if cause is None or cause.kind == "held" or _names_own_objects(cause):
             cause = root_cause(cluster, state, i, among)
             # A rejection may be about the pod's own ResourceClaims.
             shared[class_key if cause.kind == "rejected" else key] = cause
         causes[i] = cause
     return causes
+
+
+def _names_own_objects(cause: RootCause) -> bool:
+    return bool(cause.fact.objects) and cause.kind != "gang" and cause.fact.rule != "devices"
 
 
 def grouped(

@@ -28,7 +28,7 @@ from ...models.kubernetes.storage import class_of_volume
 from ...models.lifecycle.node_states import CORDONED, FARGATE, is_control_plane, role_of, role_of_mark
 from ...models.lifecycle.owners import Owners, owner_key
 from ...models.pending import MAX_NAMES
-from .claims import unmet_constraint
+from .claims import requested_devices, unmet_constraint
 from .facts import RootCause, fact
 from .gangs import group_cause
 from .missing import (
@@ -289,7 +289,8 @@ def _transient_cause(filters: PodFilters, eligible: Bools) -> RootCause | None:
         return shortage(filters.data[plugin], state, i, nodes)
     scope = scope_of(cluster, i)
     if plugin.name == names.DYNAMIC_RESOURCES:
-        return RootCause("capacity", unmet_constraint(state, i, nodes) or fact("devices", scope=scope))
+        too_few = fact("devices", *requested_devices(state, i), scope=scope)
+        return RootCause("capacity", unmet_constraint(state, i, nodes) or too_few)
     n_labels = sum((cluster.domains(key).present for key in partial_keys), start=np.ones(len(nodes)))
     _, shortfalls = filters.rejection(plugin, int((nodes * n_labels).argmax()))
     if plugin.name not in _CONSTRAINTS or not shortfalls:

@@ -76,18 +76,22 @@ def shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> 
         short, also = ["pods"], [fact("pod-limit")]
     kind: CauseKind = "pinned" if is_named or scope.rule == "volume-nodes" else "capacity"
     if not short:
-        return RootCause(kind, fact("mixed-shortage", *hosts, scope=scope, also=also))
+        scarce = [cluster.resources[r] for r, demand in checked if largest.least_free[r] < demand]
+        resource = " and ".join(scarce + ["pod slots"] * largest.has_full_node)
+        return RootCause(kind, fact("mixed-shortage", *hosts, scope=scope, also=also, resource=resource))
     # Any one of these resources explains the failure. Name the last: pod slots and extended resources come
     # after cpu, and are more informative.
     return RootCause(kind, fact("shortage", *hosts, scope=scope, also=also, resource=short[-1]))
 
 
 class _LargestAmounts(NamedTuple):
-    """The largest amounts on any of some nodes; the lists are by resource."""
+    """The extreme amounts on any of some nodes; the lists are by resource."""
 
     allocatable: list[int]
     free: list[int]
     free_slots: int
+    least_free: list[int]
+    has_full_node: bool
 
 
 def _largest_amounts(state: State, nodes: Bools) -> _LargestAmounts:
@@ -96,10 +100,13 @@ def _largest_amounts(state: State, nodes: Bools) -> _LargestAmounts:
 
     def compute() -> _LargestAmounts:
         allocatable = cluster.allocatable[:, nodes]
+        free, slots = allocatable - state.requested[:, nodes], (cluster.allowed_pods - state.pod_count)[nodes]
         return _LargestAmounts(
             allocatable.max(axis=1).tolist(),
-            (allocatable - state.requested[:, nodes]).max(axis=1).tolist(),
-            int((cluster.allowed_pods - state.pod_count)[nodes].max()),
+            free.max(axis=1).tolist(),
+            int(slots.max()),
+            free.min(axis=1).tolist(),
+            bool(slots.min() < 1),
         )
 
     key = state.version, np.packbits(nodes).tobytes()

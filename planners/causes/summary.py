@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ...framework.definitions.names import NODE_RESOURCES_FIT
 from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.rules.rights import is_held
 from ...models.conditions import gap_conditions, relevant_conditions
@@ -221,6 +222,8 @@ def pending_summary(
 def _with_preemption(greedy: SolvedRound, cause: PendingCause) -> PendingCause:
     """Add to a lack of free capacity why preemption does not help."""
     if cause.kind not in ("capacity", "pinned") or not (cause.details and cause.details.amounts):
+        return cause
+    if cause.details.nearest and cause.details.nearest.plugin != NODE_RESOURCES_FIT:
         return cause
     details = cause.details.model_copy(update={"preemption": no_preemption(greedy.end, cause.details)})
     return cause.model_copy(update={"details": details})

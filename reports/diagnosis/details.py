@@ -50,7 +50,10 @@ def detail_lines(cause: PendingCause, *, named: bool = False) -> Iterator[str]:
     names_other_nodes = cause.fact is not None and any(each.rule == "would-fit" for each in cause.fact.tree())
     if details.second and not names_other_nodes:
         merit = "has enough" if details.amounts else "satisfies this rule"
-        merit = "has free devices" if nearest and nearest.plugin == names.DYNAMIC_RESOURCES else merit
+        if nearest and nearest.plugin == names.DYNAMIC_RESOURCES:
+            merit = "has free devices"
+        elif nearest and details.amounts and nearest.plugin == details.second.plugin:
+            merit = f"has enough {'pod slots' if (name := details.amounts[0].resource) == 'pods' else name}"
         holders = listed(map(_holder_text, details.second.holders))
         held = f"; held by {holders}" if holders else ""
         yield f"{details.second.node} {merit}, but: {_rejection_text(details.second)}{held}"
@@ -66,6 +69,7 @@ def with_details(cause: PendingCause) -> str:
 def _shortage_text(details: CauseDetails, node: str, *, is_outdated: bool) -> str:
     first = details.amounts[0]
     is_too_large = first.needed > first.allocatable
+    is_devices = details.nearest and details.nearest.plugin == names.DYNAMIC_RESOURCES
     if details.candidates > 1 and not details.beside:
         node = f"the {'largest' if is_too_large else 'best'} of {details.candidates} nodes, {node},"
     if is_too_large:
@@ -73,16 +77,16 @@ def _shortage_text(details: CauseDetails, node: str, *, is_outdated: bool) -> st
         offered = " and ".join(_number(each, each.allocatable) for each in amounts)
         is_slip = first.needed > _WRONG_UNIT * first.allocatable > 0 and not is_outdated
         unit = "; check the request's unit" if is_slip else ""
-        return f"needs {' and '.join(map(_needed, amounts))}; {node} has {offered} allocatable{unit}"
+        end = "matching, free or not" if is_devices else f"allocatable{unit}"
+        return f"needs {' and '.join(map(_needed, amounts))}; {node} has {offered} {end}"
     free = " and ".join(
         f"{_number(each, each.free)} of {_number(each, each.allocatable)}" for each in details.amounts
     )
     text = f"needs {' and '.join(map(_needed, details.amounts))}; {node} has {free} free"
     if details.holders:
         holders = ", ".join(_holder_text(holder, first) for holder in details.holders)
-        text += (
-            f"; its {'slots are' if first.resource == 'pods' else f'{first.resource} is'} held by {holders}"
-        )
+        held = "slots are" if first.resource == "pods" else f"{first.resource} is"
+        text += f"; its {'devices are' if is_devices else held} held by {holders}"
     if (
         len(details.amounts) == 1
         and details.candidates > 1

@@ -255,7 +255,7 @@ _CAPACITY: Final[_Words] = {
         "request {resource} in fewer containers, which do not share it, or add a node with more",
     ),
     "shortage": ("not enough free {resource} on {scope}", ""),
-    "mixed-shortage": ("none of the {scope} has all requested resources free at once", ""),
+    "mixed-shortage": ("none of the {scope} has enough free {resource} at once", ""),
     "pod-limit": (
         "",
         "raise the kubelet's maxPods, if the pod network has addresses for more, or remove pods",
@@ -263,7 +263,7 @@ _CAPACITY: Final[_Words] = {
     "too-small": ("{objects} {are} too small for that {resource} request, even if empty", ""),
     "small-node": ("", "enlarge the node, or {controller}"),
     "full-node": ("", "lower the requests of the pods there, enlarge the node, or {controller}"),
-    "devices": ("too few usable devices for the ResourceClaims on {scope}", ""),
+    "devices": ("too few usable devices on {scope} for {objects}", ""),
     "device-constraint": (
         "the free devices do not satisfy {constraint} of ResourceClaim {objects}",
         "compare that attribute in the ResourceSlices, or drop the constraint",

@@ -85,7 +85,7 @@ def text_of(fact: Fact) -> str:
     """Return a fact as a clause that can follow a count of pods."""
     template, fields = RULES[fact.rule][0], _fields(fact)
     text = template.format_map(fields)
-    if fact.scope and fact.objects:  # the nodes of that scope
+    if fact.scope and fact.objects and "{objects}" not in template:  # the nodes of that scope
         text += f": {fields['objects']}"
     return text if "{also}" in template else "; ".join(filter(None, (text, fields["also"])))
 
