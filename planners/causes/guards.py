@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
@@ -32,14 +32,6 @@ _MAX_PRIORITIES: Final = 10
 _MAX_GROUPS: Final = 10
 
 
-class _Evicted(NamedTuple):
-    """A state without the pods that a priority may preempt, and one without the `guarded` ones too."""
-
-    with_guards: State
-    without_guards: State
-    guarded: list[int]
-
-
 class Guards:
     """The guards in the last state of a round, whose evictions have used up part of the PDBs."""
 
@@ -51,7 +43,7 @@ class Guards:
         self._running = [j for j in alive if j not in victims]
         self._tracker.charge(victims)
         self._tracker.count_evictions(sorted(victims))
-        self._by_priority: dict[int, _Evicted | None] = {}
+        self._by_priority: dict[tuple[int, int], frozenset[int]] = {}
         self._groups: set[int] = set()
         self._states: dict[frozenset[int], State] = {}
 
@@ -61,13 +53,14 @@ class Guards:
         info = cluster.pods[i]
         if info.pod.spec.preemption_policy == "Never" or info.pod.spec.queueing:
             return None
-        if info.priority not in self._by_priority and len(self._by_priority) < _MAX_PRIORITIES:
-            self._by_priority[info.priority] = self._evicted(info.priority)
-        if not (evicted := self._by_priority.get(info.priority)):
+        if not self._may_examine(info.priority):
             return None
-        nodes = self._nodes(evicted.without_guards, i)
-        kept = [j for j in evicted.guarded if nodes[cluster.pods[j].initial_node]]
-        if not kept or not self._tracker.within_limits(kept[:1]) or self._nodes(evicted.with_guards, i).any():
+        victims = self._victims(info.priority, info.priority)
+        if not (guarded := self._victims(info.priority, np.iinfo(np.int32).max) - victims):
+            return None
+        nodes = self._nodes(victims | guarded, i)
+        kept = [j for j in sorted(guarded) if nodes[cluster.pods[j].initial_node]]
+        if not kept or not self._tracker.within_limits(kept[:1]) or self._nodes(victims, i).any():
             return None
         charged = {b for j in kept for b in self._tracker.budgets_to_charge(j)}
         return NoPreemption(
@@ -82,12 +75,10 @@ class Guards:
         """Return the user's limit that keeps pod i from a preemption after which it would fit."""
         cluster, limits = self._state.cluster, self._tracker.limits
         info = cluster.pods[i]
-        if limits is None or not info.preempts or len(self._states) >= 2 * _MAX_PRIORITIES:
+        if limits is None or not info.preempts or not self._may_examine(info.priority):
             return None
-        lower = [j for j in self._running if cluster.pods[j].priority < info.priority]
-        lower.sort(key=lambda j: -cluster.pods[j].priority)
-        victims = frozenset(lower) - protected(cluster, self._state, lower, info.priority, self._tracker)
-        if not victims or not (nodes := self._nodes(self._without(victims), i)).any():
+        victims = self._victims(info.priority, info.priority)
+        if not victims or not (nodes := self._nodes(victims, i)).any():
             return None
         if is_held(cluster) and (right := reach_of(cluster, i).right or (lacks_devices and FOR_DEVICE)):
             return fact("extra-right", right=right.name)
@@ -96,7 +87,7 @@ class Guards:
         if limits.violations is None or limits.violations > 0:
             return None
         exhausted = {j: [b for b in charged_budgets(cluster, j) if limits.remaining[b] <= 0] for j in victims}
-        if self._nodes(self._without(frozenset(j for j in victims if not exhausted[j])), i).any():
+        if self._nodes(frozenset(j for j in victims if not exhausted[j]), i).any():
             return None
         blocking = {b for j in victims if nodes[cluster.pods[j].initial_node] for b in exhausted[j]}
         keys = (budgets(cluster)[b].key for b in sorted(blocking))
@@ -106,32 +97,26 @@ class Guards:
             else None
         )
 
-    def _without(self, victims: frozenset[int]) -> State:
+    def _may_examine(self, priority: int) -> bool:
+        return len({priority, *(each for each, _ in self._by_priority)}) <= _MAX_PRIORITIES
+
+    def _victims(self, priority: int, guard: int) -> frozenset[int]:
+        """Return the running pods below a priority that a preemptor may evict, if it passes a guard."""
+        if (priority, guard) not in self._by_priority:
+            cluster = self._state.cluster
+            lower = [j for j in self._running if cluster.pods[j].priority < priority]
+            lower.sort(key=lambda j: -cluster.pods[j].priority)
+            kept = protected(cluster, self._state, lower, guard, self._tracker)
+            self._by_priority[priority, guard] = frozenset(lower) - kept
+        return self._by_priority[priority, guard]
+
+    def _nodes(self, victims: frozenset[int], i: int) -> Bools:
+        """Return the nodes that take pod i once some pods have left; none unless its group can start."""
         if victims not in self._states:
-            self._states[victims] = state = self._state.copy()
+            self._states[victims] = self._state.copy()
             for j in victims:
-                state.remove(j)
-        return self._states[victims]
-
-    def _evicted(self, priority: int) -> _Evicted | None:
-        state, cluster = self._state, self._state.cluster
-        lower = [j for j in self._running if cluster.pods[j].priority < priority]
-        lower.sort(key=lambda j: -cluster.pods[j].priority)
-        kept = protected(cluster, state, lower, priority, self._tracker)
-        exempt = protected(cluster, state, lower, np.iinfo(np.int32).max, self._tracker)
-        if not (guarded := sorted(kept - exempt)):
-            return None
-        with_guards = state.copy()
-        for j in set(lower) - kept:
-            with_guards.remove(j)
-        without_guards = with_guards.copy()
-        for j in guarded:
-            without_guards.remove(j)
-        return _Evicted(with_guards, without_guards, guarded)
-
-    def _nodes(self, state: State, i: int) -> Bools:
-        """Return the nodes that take pod i; none unless its group can start."""
-        cluster = state.cluster
+                self._states[victims].remove(j)
+        state, cluster = self._states[victims], self._state.cluster
         nodes = np.isin(np.arange(cluster.n_nodes), framework_for(cluster, i).bindable(state, i))
         if not nodes.any() or (group := group_of(cluster, i)) is None:
             return nodes
