@@ -27,7 +27,7 @@ from .step import RequestRange, Step
 from .templates import after_resuming, injected_containers
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from ....framework.index.podinfo import PodInfo
     from ....models.kubernetes.pod import Pod
@@ -181,7 +181,9 @@ def _smallest_admitted(inputs: StepInputs, info: PodInfo, resource: str, units: 
 # -- estimate --
 
 
-def estimate_largest_request(inputs: StepInputs, request: RequestRange, snapshot: Snapshot) -> int:
+def estimate_largest_request(
+    inputs: StepInputs, request: RequestRange, snapshot: Snapshot, placed: Iterable[tuple[str, str]] = ()
+) -> int:
     """Return the largest request, in multiples of `request.unit`, with which the pods fit in free capacity.
 
     Parameters
@@ -189,6 +191,8 @@ def estimate_largest_request(inputs: StepInputs, request: RequestRange, snapshot
     request : RequestRange
     snapshot : Snapshot
         The round in which the request is lowered to its minimum.
+    placed : iterable of (pod, node)
+        Pending pods that take capacity first, unless they belong to the subject.
 
     Returns
     -------
@@ -203,6 +207,9 @@ def estimate_largest_request(inputs: StepInputs, request: RequestRange, snapshot
     copies = 1 if group is None else max(1, (group.min_count or 1) - len(group.running))
     requested = np.array(cluster.pods[i].request)
     free: Any = cluster.allocatable - State.initial(cluster).requested
+    for key, node in placed:
+        if key not in inputs.subject.keys and key in cluster.pod_index and node in cluster.node_index:
+            free[:, cluster.node_index[node]] -= cluster.pods[cluster.pod_index[key]].request
     row = cluster.resources.index(request.resource)
     # The nodes that pass the static filters, and have enough of the other resources.
     fits = framework_for(cluster, i).static_mask(i)

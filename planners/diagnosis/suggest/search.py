@@ -30,6 +30,7 @@ from .step import levels_of
 from .trial import Feasibility, TrialOutcome
 
 if TYPE_CHECKING:
+    from collections import Counter
     from collections.abc import Callable, Iterable
 
     from ....instances.gangs.quota_edits import Increase
@@ -102,6 +103,7 @@ class StepSetSearch:
     ) -> None:
         self._stalls = stalls
         self._stalling: list[StepTrial] = []
+        self._helpful_levels: list[Counter[str]] = []  # of the sets that helped while a cut was strengthened
         self._results = results
         self._inputs = inputs
         self._menu = menu
@@ -289,7 +291,13 @@ class StepSetSearch:
                 return False
             # The trial passed the quick check, and failed because it would displace other pending pods. Only
             # a full trial can show that again.
-        return self._runner.run(steps).outcome is trial.outcome
+        levels = levels_of(steps)
+        # A set that includes a helpful one very likely helps too, and a weaker cut is always valid.
+        if any(levels >= helpful for helpful in self._helpful_levels):
+            return False
+        if (outcome := self._runner.run(steps).outcome) is TrialOutcome.HELPS:
+            self._helpful_levels.append(levels)
+        return outcome is trial.outcome
 
     def _in_menu_order(self, steps: Iterable[Step]) -> tuple[Step, ...]:
         chosen = set(steps)
@@ -323,7 +331,8 @@ class StepSetSearch:
         """Return the helpful trial in which a step lowers its request as little as possible.
 
         Requests are counted in the units of `step.request`. The given trial has the minimum, and helps. The
-        bisection first tries the largest request with which any plan, even a poor one, places the subject.
+        bisection first tries the largest request with which any plan, even a poor one, places the subject,
+        and then the largest that fits beside the other pods that the trial has placed.
         """
         assert step.request is not None
         if self._runner.seconds_left() <= 0:
@@ -334,10 +343,11 @@ class StepSetSearch:
             return self._runner.feasibility(_replacing(trial, variant(n_units))) is Feasibility.FEASIBLE
 
         changed_round = self._runner.unvalidated_round(trial.steps)  # the trial has validated it
-        guess = estimate_largest_request(self._inputs, step.request, changed_round)
+        estimate = partial(estimate_largest_request, self._inputs, step.request, changed_round)
+        guess, beside_others = estimate(), estimate(trial.placed.items())
         # If the guess is right, two checks confirm it.
         high = self._largest(low, step.request.max_units, is_feasible, (guess, guess + 1))
-        return self._last_helpful(trial, variant, low, high, (high,))
+        return self._last_helpful(trial, variant, low, high, (high, beside_others, beside_others + 1))
 
     def _last_helpful(
         self,

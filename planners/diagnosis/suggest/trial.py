@@ -266,9 +266,7 @@ class TrialRunner:
             return trial(TrialOutcome.HELPS, self._all_series, best)
         not_best = trial(TrialOutcome.NOT_BEST, self._series_affecting_others | self._harmful_series)
         if is_greedy:
-            is_placed = not best.placed().keys().isdisjoint(self._subject_keys)
-            failure = trial(TrialOutcome.AT_OTHERS_COST, self._all_series) if is_placed else not_best
-            return replace(failure, proven=False)
+            return replace(not_best, proven=False)
         # Third, force the subject and the protected pods into the plan, and compare it with the best one.
         # `asked` and `kept` add a tier each, above all others.
         forced = self._solve(replace(changed, asked=self._subject_keys, kept=protected))
