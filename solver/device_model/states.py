@@ -12,8 +12,6 @@ import numpy as np
 from ...models.checkpoints import checkpoint
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
-
     from ...framework.definitions.arrays import Bools, Ints
 
 # The most pairs of a state and an allocation that one search tries.
@@ -42,34 +40,47 @@ class _Packing:
         self.guard_bits = [1 << (end - 1) for end in ends]
         self.guards = sum(self.guard_bits)
 
-    def pack(self, vectors: Ints) -> list[int]:
-        return [sum(map(int.__lshift__, vector, self._shifts)) for vector in vectors.tolist()]
+    def pack(self, vectors: Ints) -> Ints:
+        """Return Python's integers if 64 bits are too few."""
+        dtype = np.int64 if self.guards.bit_length() < 64 else object
+        packed: Ints = (vectors.astype(dtype) << np.array(self._shifts, dtype)).sum(axis=1)
+        return packed
 
-    def reachable(self, starts: Iterable[int], uses: Iterable[int]) -> set[int] | None:
-        """Return the states, with their guards, that some uses lead to; None if there are too many."""
-        guards, distinct = self.guards, set(uses)
-        states = {start | guards for start in starts}
-        waiting = list(states)
-        while waiting:
-            checkpoint()
-            if len(states) * len(distinct) > _MAX_ARCS:
+    def reachable(self, starts: Ints, uses: Ints) -> Ints | None:
+        """Return the sorted states, with guards, that distinct uses lead to; None if there are too many."""
+        states = newest = np.unique(starts | self.guards)
+        while len(newest):
+            checkpoint(len(newest))
+            if len(states) * len(uses) > _MAX_ARCS:
                 return None
-            state = waiting.pop()
-            new = {state - use for use in distinct if (state - use) & guards == guards} - states
-            states |= new
-            waiting += new
+            after = newest[:, None] - uses
+            after = _distinct(after[after & self.guards == self.guards])
+            newest = after[_positions(states, after) < 0]
+            states = np.insert(states, np.searchsorted(states, newest), newest)
         return states
+
+
+def _distinct(values: Ints) -> Ints:
+    """Return `np.unique`, whose hash table is several times slower than sorting."""
+    values = np.sort(values, axis=None)
+    return values[np.diff(values, prepend=-1) != 0]
+
+
+def _positions(states: Ints, wanted: Ints) -> Ints:
+    """Return where some states are among sorted ones; -1 if they are missing."""
+    positions = np.minimum(np.searchsorted(states, wanted), len(states) - 1)
+    return np.where(states[positions] == wanted, positions, -1)
 
 
 def binding_meters(capacity: Ints, uses: Ints) -> Bools:
     """Return some meters of a card that imply the others, for any combination of some uses."""
     is_binding = np.ones(len(capacity), dtype=np.bool_)
     packing = _Packing(np.vstack((capacity, uses)).max(axis=0))
-    packed = set(packing.pack(uses))
+    packed = np.unique(packing.pack(uses))
     if len(capacity) == 1 or (states := packing.reachable(packing.pack(capacity[None]), packed)) is None:
         return is_binding
     # Each allocation that does not fit exceeds some meters, of which one must remain.
-    exceeded = {~(state - use) & packing.guards for state in states for use in packed} - {0}
+    exceeded = set(_distinct(~(states[:, None] - packed) & packing.guards).tolist()) - {0}
     remaining = packing.guards
     for meter in np.argsort(-capacity, kind="stable").tolist():
         others = remaining & ~packing.guard_bits[meter]
@@ -87,27 +98,30 @@ def state_graph(starts: Ints, uses: Ints) -> StateGraph:
     unit = np.maximum(np.gcd.reduce(uses, axis=0), 1)
     starts, uses = starts // unit, uses // unit
     max_states = _STATES_PER_METER * min(uses.shape[1], 3)
-    graph, levels = _minimal_graph(starts, uses), _MAX_LEVELS
-    while graph is None or graph.successor.shape[1] > max_states:
+    graph, levels = _minimal_graph(starts, uses, max_states), _MAX_LEVELS
+    while graph is None:
         unit = 1 + starts.max(axis=0) // (levels + 1)
-        graph, levels = _minimal_graph(starts // unit, uses // unit), levels * 2 // 3
+        graph, levels = _minimal_graph(starts // unit, uses // unit, max_states), levels * 2 // 3
     return graph
 
 
-def _minimal_graph(starts: Ints, uses: Ints) -> StateGraph | None:
-    """Merge the states that admit the same sequences of uses."""
+def _minimal_graph(starts: Ints, uses: Ints, max_states: int) -> StateGraph | None:
+    """Merge the states that admit the same sequences of uses; return None if too many remain."""
     packing = _Packing(np.vstack((starts, uses)).max(axis=0))
     uses, use_number = np.unique(uses, axis=0, return_inverse=True)
     is_arc = uses.any(axis=1)
     arcs, first_states = packing.pack(uses[is_arc]), packing.pack(starts)
     if (states := packing.reachable(first_states, arcs)) is None:
         return None
-    number_of: dict[int, int] = {}
-    numbers: dict[Sequence[int], int] = {}
-    for state in sorted(states):
-        successors = tuple([number_of.get(state - use, -1) for use in arcs])
-        number_of[state] = numbers.setdefault(successors, len(numbers))
+    successors = _positions(states, states[:, None] - arcs)
+    number_of = np.full(len(states) + 1, -1)  # the last one stands for a use that does not fit
+    numbers: dict[bytes, int] = {}
+    for state, after in enumerate(successors):
+        number_of[state] = numbers.setdefault(number_of[after].tobytes(), len(numbers))
+        if len(numbers) > max_states:
+            return None
+    _, representatives = np.unique(number_of[:-1], return_index=True)
     successor = np.tile(np.arange(len(numbers)), (len(uses), 1))
-    successor[is_arc] = np.array(list(numbers), dtype=np.int64).T
-    start_numbers = [number_of[state | packing.guards] for state in first_states]
-    return StateGraph(successor[use_number.ravel()], np.array(start_numbers, dtype=np.int64))
+    successor[is_arc] = number_of[successors[representatives]].T
+    start_numbers = number_of[_positions(states, first_states | packing.guards)]
+    return StateGraph(successor[use_number.ravel()], start_numbers)
