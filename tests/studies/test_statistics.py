@@ -196,6 +196,16 @@ def test_gap_to_unproven_plan_is_counted_as_unproven():
     assert [(gap.n, gap.unproven) for gap in gaps(answers, Bootstrap())] == [(2, 1), (1, 0)]
 
 
+@pytest.mark.parametrize("proofs, unproven", [((False, True), [1, 1]), ((True, False), [0, 1])])
+def test_gap_is_unproven_from_the_first_unproven_tier_down(proofs, unproven):
+    best = [
+        row.model_copy(update={"proven": proven})
+        for row, proven in zip(run("i", (5, 0), status=UNPROVEN), proofs, strict=True)
+    ]
+    answers = paired_with_best(results(best, run("i", (5, 2), scheduler="greedy", status=UNPROVEN)))
+    assert [gap.unproven for gap in gaps(answers, Bootstrap())] == unproven
+
+
 # -- bootstrap -------------------------------------------------------------------------
 
 
