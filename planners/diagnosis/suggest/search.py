@@ -292,8 +292,8 @@ class StepSetSearch:
             # The trial passed the quick check, and failed because it would displace other pending pods. Only
             # a full trial can show that again.
         levels = levels_of(steps)
-        # A set that includes a helpful one very likely helps too, and a weaker cut is always valid.
-        if any(levels >= helpful for helpful in self._helpful_levels):
+        # A set that includes a helpful one very likely helps too. Only a proven cut is worth that trial.
+        if not trial.proven and any(levels >= helpful for helpful in self._helpful_levels):
             return False
         if (outcome := self._runner.run(steps).outcome) is TrialOutcome.HELPS:
             self._helpful_levels.append(levels)
