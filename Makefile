@@ -20,7 +20,7 @@ PYTHONS ?= $(PYTHON)
 JOBS   ?= auto
 # The part of the full sweeps that `make test-sweep` runs: make test-sweep SLICE=3/36. CI runs this one.
 SLICE  ?= 1/36
-# The tests of `make coverage`: make coverage TESTS=tests/solver.
+# The tests of `make coverage` and `make costly-cases`: make coverage TESTS=tests/solver.
 TESTS  ?= tests
 # The control plane of `make test-cluster`, from conda-forge: make test-cluster KUBE_VERSION=1.34.3 CONDA=mamba.
 KUBE_VERSION ?= 1.34.3
@@ -34,7 +34,7 @@ TYPED := $(addprefix -p kubestow.,$(PACKAGES)) \
          -m kubestow -m kubestow.cli -m kubestow.entry -m kubestow.__main__ -p benchmarks
 
 .DEFAULT_GOAL := help
-.PHONY: help compiled install solve test test-all lint types unit test-slow test-sweep gate test-wide coverage hooks test-cluster format examples picture plugins families release-tables roles support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
+.PHONY: help compiled install solve test test-all lint types unit test-slow costly-cases test-sweep gate test-wide coverage hooks test-cluster format examples picture plugins families release-tables roles support-table upstream-lists upstream-examples report-pictures bench docs notebooks \
         wheel-test range-test container-test constraints constraints-lowest clean
 
 help: ## show this list
@@ -71,7 +71,7 @@ solve: $(RUNTIME) ## solve the first bundled instance (installs runtime packages
 	@echo "Compiling the search for large rounds. The first time takes a minute or two; Ctrl-C postpones it." >&2
 	@$(COMPILE)
 
-test: $(STAMP) ## ruff, mypy --strict, and pytest without the slow tests and later seeds
+test: $(STAMP) ## ruff, mypy --strict, and pytest without slow tests, costly cases and later seeds
 	@$(MAKE) --no-print-directory -j3 lint types unit
 
 # Caches the bytecode of the tests and their libraries, once, so that not every test process compiles it.
@@ -93,6 +93,9 @@ unit: compiled $(VENV)/.collected
 
 test-slow: compiled ## only the tests that `make test` omits
 	$(BIN)/pytest -q -n $(JOBS) -m slow
+
+costly-cases: compiled ## measure the tests in TESTS, and list the costly cases for `make test` to omit
+	$(BIN)/pytest -q -m 'not slow' --record-costs $(TESTS)
 
 test-sweep: compiled ## one slice of the full sweeps, chosen by SLICE
 	$(BIN)/pytest -q -n $(JOBS) --sweep-slice $(SLICE)

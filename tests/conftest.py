@@ -11,7 +11,12 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 from support.paths import ROOT
-from support.quick_sample import mark_later_seeds_slow
+from support.quick_sample import (
+    CostRecorder,
+    mark_costly_cases_slow,
+    mark_later_seeds_slow,
+    stored_costly_cases,
+)
 from support.sweeps import is_in_slice, parse_slice, sweep_all
 
 import kubestow
@@ -47,6 +52,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption(
         "--sweep-slice", type=parse_slice, metavar="K/N", help="only this part of the full sweeps"
     )
+    parser.addoption("--record-costs", action="store_true", help="measure which cases `make test` omits")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -55,6 +61,11 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(
             f"kubestow is imported from {installed}, not {ROOT}; run `make install` and use .venv"
         )
+    config.addinivalue_line("markers", "quick: stays in `make test` even if it is costly")
+    if config.getoption("--record-costs"):
+        if config.getoption("numprocesses", None):
+            raise pytest.UsageError("--record-costs needs a single process; omit -n")
+        config.pluginmanager.register(CostRecorder())
     sweep_all(enabled=config.getoption("--sweep") or bool(config.getoption("--sweep-slice")))
 
 
@@ -70,11 +81,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_pycollect_makeitem():
+def pytest_pycollect_makeitem(collector: pytest.Collector):
     """Receives the cases of one test function in their written order, before any shuffling or selection."""
     collected = yield
     if isinstance(collected, list):
         mark_later_seeds_slow(collected)
+        if not collector.config.getoption("--record-costs"):
+            mark_costly_cases_slow(collected, stored_costly_cases())
     return collected
 
 

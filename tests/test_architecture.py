@@ -19,6 +19,8 @@ from support.docs.import_graph import (
     with_picture,
 )
 
+pytestmark = pytest.mark.quick
+
 ALLOWED_IMPORTS = {
     "models": set(),
     "instances": {"models"},

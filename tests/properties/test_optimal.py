@@ -134,6 +134,7 @@ STRATEGIES = {
 }
 
 
+@pytest.mark.quick
 @pytest.mark.parametrize(
     "generator, configuration, seed",
     [
