@@ -197,10 +197,10 @@ def pending(plan: Plan, view: View, title: str = "Leave pending", greedy: Plan |
 
     def with_numbers() -> Iterator[Item]:
         for cause in causes:
-            yield item(cause)
+            yield (row := item(cause))
             names = [view.pod_list(cause.pods)] if cause.pods[1:] else []
-            for line in (*names, *detail_lines(cause), *advice_lines(cause, len(cause.pods))):
-                yield Item("", line)
+            lines = (*names, *detail_lines(cause), *advice_lines(cause, len(cause.pods)))
+            yield from (Item("", line) for line in lines if line != row.name)
 
     shown = [each for each in plan.unschedulable if view.shows(each.pod)]
     by_filter = _listing(title, shown, describe, greedy_nodes, "that greedy schedules")

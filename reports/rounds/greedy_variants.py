@@ -16,7 +16,7 @@ def variant_line(
     With `only_caveats`, the line is empty if they all stay behind.
     """
     if not runs:
-        return "Whether a setting or luck would do as well is untested; raise the limit."
+        return "No time was left to try other scoring, ties or order."
     tiers = comparison.tiers[: comparison.tiers.index(deciding) + 1]
 
     def costs(values: dict[str, int]) -> list[int]:

@@ -19,6 +19,8 @@ from .rows import wraps_rows
 
 _MAX_NAME_WIDTH: Final = 36
 """Longer names do not widen the column of names."""
+_MAX_MINOR_ROWS: Final = 3
+"""The most rows of a minor list that cannot show them all."""
 
 
 class Item(NamedTuple):
@@ -188,7 +190,7 @@ def _fitted(listings: Sequence[Listing], page: Page) -> list[list[Text]]:
             (n_rows - each.first_rows, k not in decisions, each.is_packed_last, k, n_rows)
             for k, each in growing.items()
             for n_rows in range(1, min(len(each.items), max_lines) + 1)
-            if k not in complete
+            if k not in complete and not (is_minor and _MAX_MINOR_ROWS < n_rows < len(each.items))
         )
         for *_, k, n_rows in turns:
             if k in growing and not grow(k, with_rows(k, n_rows)):

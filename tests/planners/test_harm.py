@@ -3,7 +3,8 @@
 from dataclasses import replace
 
 import pytest
-from support.builders.core import cluster, group, node, pod
+from support.builders.core import cluster, group, manifest, node, pod
+from support.docs.manual import run
 
 import kubestow as ks
 from kubestow.models.eviction_limits import EvictionLimits, PodSelector
@@ -115,6 +116,16 @@ def test_gang_that_greedy_keeps_is_a_loss_in_the_verdict_with_its_option(command
     assert "Break (1 running gang) default/train keeps 1 of minCount 2" in text
     limits = EvictionLimits(never=(PodSelector("app=train"),))
     assert "gang" not in text_of(COMMANDS[command](replace(snapshot, limits=limits)))
+
+
+@pytest.mark.parametrize("command", ["solve", "compare"])
+@pytest.mark.parametrize("options, has_note", [("", False), ("-o name", True), ("-v", True)])
+def test_note_on_a_broken_gang_does_not_repeat_the_report(command, options, has_note, tmp_path):
+    file = tmp_path / "cluster.yaml"
+    file.write_text(manifest(BROKEN_GANG))
+    result = run(f"kubestow {command} {file} --work-limit 1 {options}")
+    assert ("below their minCount" in result.stderr) == has_note
+    assert has_note or "default/train   keeps 1 of minCount 2" in result.stdout
 
 
 def test_gang_that_greedy_breaks_too_is_counted_but_is_no_loss():

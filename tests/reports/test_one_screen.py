@@ -122,6 +122,15 @@ def test_large_round_keeps_nodes_beside_names_and_names_the_option_for_the_rest(
     assert "Not all pods are listed: --all lists each with its node" in text
 
 
+def test_many_device_allocations_do_not_fill_the_screen():
+    device = {"request": "gpu", "pool": "n", "device": "gpu-0"}
+    claims = [{"claim": f"ml/claim{k}", "devices": [device]} for k in range(100)]
+    optimal = plan("optimal", 1, 0, 0, allocations=claims).model_copy(update={"unschedulable": ()})
+    text = joined(screen(plan_report(optimal)))
+    assert "Allocate devices (100 claims)" in text
+    assert text.count("gpu=n/gpu-0") <= 3
+
+
 def test_rights_that_were_not_counted_qualify_the_headline_of_a_crowded_screen():
     changes = {"optimal": plan("optimal", 100, 70, 2, extra_rights_unknown=True), "equal_rights": None}
     lines = screen(comparison_report(COMPARISON.model_copy(update=changes)), ["note"] * 30)

@@ -64,7 +64,7 @@ def test_gap_that_no_run_closes_is_reported():
     [
         ((4, 1), "Still behind in 1 run with other ties: at best 1 against 2"),
         ((3, 2), "No better"),
-        (None, "untested"),
+        (None, "No time was left to try"),
     ],
 )
 def test_run_must_match_the_tiers_down_to_the_first_difference(placed, expected):
