@@ -31,7 +31,7 @@ OPTIONAL_SHARE: Final = 0.1
 # A finish passes a plan's steps through the filters this often: for its roles, and twice to replay it.
 _PASSES_PER_FINISH: Final = 3
 # The most of the limit for the analyses, and for all steps after the search.
-_MAX_ANALYSIS_SHARE: Final = 0.2
+_MAX_ANALYSIS_SHARE: Final = 0.3
 _MAX_RESERVED_SHARE: Final = 0.5
 # A run that has taken this long starts processes for its optional work.
 _FORK_SECONDS: Final = 4.0

@@ -36,6 +36,11 @@ _MAX_HALVINGS: Final = 6
 _MIN_SUCCESS_RATE: Final = 1 / 8
 
 
+def has_wide_gap(cost: int, gap: int) -> bool:
+    """Whether a tier is open, and not nearly closed."""
+    return gap > max(1, _NEARLY_CLOSED_GAP * abs(cost))
+
+
 @dataclass
 class Account:
     """The turns that one method has had on one tier.
@@ -123,7 +128,7 @@ class Focus:
             self.tier = (reopened or [k for k in tiers if k > self.tier] or tiers)[0]
             self._started_at, self._gained_at, self.turns_since_gain = now, now, 0
         self._costs, self._gap = costs, gaps[self.tier]
-        wide = [k for k in tiers if gaps[k] > max(1, _NEARLY_CLOSED_GAP * abs(costs[k]))]
+        wide = [k for k in tiers if has_wide_gap(costs[k], gaps[k])]
         share = _SHARE_BELOW_WIDE_GAP if wide and wide[0] < self.tier else _FOCUS_SHARE
         # Even one unit of the first tier, such as a free node, is worth a long search.
         is_wide = self.tier in wide or (self.tier == 0 and gaps[0] > _NEARLY_CLOSED_GAP * abs(costs[0]))

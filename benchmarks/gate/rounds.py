@@ -102,6 +102,7 @@ ROUNDS: Final = (
     GateRound("drivers-large", partial(driver_cluster, n_nodes=200, shape="mixed"), 10),
     GateRound("inference", partial(inference_cluster, n_nodes=100), 10, quick=True),
     GateRound("edge", partial(edge_cluster, n_nodes=100), 10),
+    GateRound("edge-large", partial(edge_cluster, n_nodes=300), 20),
     GateRound("many-workloads", "planted nodes=100 pods_per_node=13 apps=100", quick=True),
     GateRound("many-requests", "planted nodes=50 pods_per_node=20 apps=700 requests=distinct", 10),
     GateRound(

@@ -16,6 +16,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
+from ...framework.planning.measures.custom_tiers import custom_tiers
 from ...models.errors import KubestowError
 from ...models.search_methods import LOCAL_SEARCH, option_name
 from ..backends.interrupts import run_interruptibly
@@ -26,6 +27,7 @@ from ..lns.search import LargeNeighbourhoodSearch
 from ..model.round_model import Completion, combinable_tiers
 from ..ordering.decoding import count_by_class
 from ..plans.bound import Source
+from ..turns import has_wide_gap
 from .params import default_params
 from .scheduler import Method, search_lock_released
 from .state import Decoded, decisions
@@ -76,12 +78,23 @@ class ModelMethod(Method):
         self._is_searched_locally = is_searched_locally
 
     def applies(self, tier: int) -> bool:
-        """Whether the model is small enough to build. The limit is lower if local search handles the tier."""
+        """Whether the model is small enough to build. The limit is lower if local search needs the time."""
         state = self.state
-        return state.is_encoded(state.names[tier]) and not (
-            state.too_large
-            or (state.estimated_variables > state.params.huge_model and self._is_searched_locally(tier))
-        )
+        if state.too_large or not state.is_encoded(state.names[tier]):
+            return False
+        is_huge = state.estimated_variables > state.params.huge_model
+        return not (is_huge and (self._is_searched_locally(tier) or self._would_delay_local_search(tier)))
+
+    def _would_delay_local_search(self, tier: int) -> bool:
+        """Whether building the model would stop all threads while a tier above has a wide gap.
+
+        A user's own tier gets the model even so.
+        """
+        state = self.state
+        if state.has_model or state.names[tier] in custom_tiers(state.problem.cluster):
+            return False
+        above = enumerate(zip(state.costs[:tier], state.gaps(), strict=False))
+        return any(has_wide_gap(cost, gap) and self._is_searched_locally(k) for k, (cost, gap) in above)
 
     def first_budget(self, tier: int) -> float:
         """Return enough time to build the model."""

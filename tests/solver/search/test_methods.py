@@ -94,6 +94,19 @@ def test_cp_sat_does_not_search_a_huge_model(monkeypatch):
     assert value_and_bound() == UNCHANGED
 
 
+@pytest.mark.parametrize("bound, applies", [(6, False), (5, True)])
+def test_huge_model_is_not_built_for_a_tier_below_a_wide_gap(monkeypatch, bound, applies):
+    set_search_parameters(monkeypatch, small_model=0, huge_model=0)
+    monkeypatch.setattr(exact, "_FEW_NODES", 0)
+    problem = build_problem(build_cluster(CROWDED))
+    state = RoundSearch(problem, replace(OPTIONS, prefer="pack")).state
+    state.offer(apply_and_fill(problem, ()).outcome)
+    state.add_bound(SCHEDULED, bound, (), Source.CP_SAT)
+    state.refresh_costs()
+    method = Neighbourhoods(state, is_searched_locally=lambda tier: tier == 0)
+    assert method.applies(len(state.names) - 1) == applies
+
+
 def test_a_round_of_few_nodes_has_no_neighbourhoods(monkeypatch):
     only_methods(monkeypatch, Neighbourhoods)
     assert value_and_bound() == UNCHANGED
