@@ -28,7 +28,6 @@ from ..planners.causes.evidence import contradictions, observations, scheduler_f
 from ..planners.causes.root_cause import root_cause
 from ..planners.causes.summary import cause_of_pod, pending_summary
 from ..planners.certificates.certifier import certify
-from ..planners.harm.gangs import with_broken_gangs
 from ..planners.harm.notes import rights_notes, shortfall_notes, victim_notes
 from ..planners.harm.preemptions import Preemptions
 from ..planners.harm.shortfall import losses_to
@@ -333,7 +332,7 @@ def _compare_schedulers(
         "optimal": with_preconditions(comparison.optimal, snapshot),
         "greedy": with_preconditions(comparison.greedy, snapshot),
     }
-    return with_broken_gangs(comparison.model_copy(update=plans), snapshot)
+    return comparison.model_copy(update=plans)
 
 
 def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:

@@ -210,9 +210,9 @@ class Timetable:
         if is_late:
             stages = {**self._stage_seconds, last_stage: self._uncharged_seconds}
             times = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in stages.items())
-            fixed_seconds = max(
-                self.elapsed - stages.get(SEARCH_STAGE, 0.0), self._needed_seconds, baseline_seconds
-            )
+            # Steps that cannot be aborted also delay the search, so the advice exceeds this run's time.
+            fixed_seconds = max(self.elapsed - stages.get(SEARCH_STAGE, 0.0), self.elapsed / 2)
+            fixed_seconds = max(fixed_seconds, self._needed_seconds, baseline_seconds)
             text = (
                 f"the time limit of {self.time_limit:g} s was exceeded: {times}; {fixed_steps} and the "
                 f"replay always finish, so raise the limit to {sufficient_limit(fixed_seconds)} s"

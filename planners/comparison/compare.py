@@ -26,6 +26,7 @@ from ...models.tiers import importance, kind_of
 from ...solver.api import SolveOptions, solve
 from ...solver.deadline import monotonic
 from ...solver.round_run import RoundRun
+from ..harm.gangs import with_broken_gangs
 from ..harm.notes import harm_notes
 from .analyses import analysed, reserve_analyses
 from .given import score_given
@@ -112,6 +113,7 @@ def compare(
             "given": others["given"].plan if given_round else None,
         }
     )
+    comparison = with_broken_gangs(comparison, best.cluster)
     if not without_evictions or optimal.stats.interrupted:
         return comparison
     if optimal.evictions:

@@ -21,12 +21,6 @@ if TYPE_CHECKING:
     from ...models.snapshot import Snapshot
 
 
-def evicts_group_member(snapshot: Snapshot, victims: Collection[str]) -> bool:
-    """Whether some victim belongs to a pod group. This needs no index."""
-    keys, pods = set(victims), snapshot.pods if victims else ()
-    return any((pod.spec.scheduling_group or pod.spec.workload_ref) and pod.key in keys for pod in pods)
-
-
 @dataclass(frozen=True)
 class Preemptions:
     """The decisions of some `source`, such as "the optimal plan".
@@ -72,7 +66,10 @@ class Preemptions:
 
     def broken_gangs(self) -> tuple[BrokenGang, ...]:
         """Return the running gangs that end below their `minCount`."""
-        if not evicts_group_member(self.snapshot, self.victims):
+        victims, pods = set(self.victims), self.snapshot.pods if self.victims else ()
+        if not any(
+            pod.key in victims and (pod.spec.scheduling_group or pod.spec.workload_ref) for pod in pods
+        ):
             return ()
         outcome = self.outcome_on(self.cluster)
         return tuple(

@@ -63,7 +63,7 @@ class _Packing:
 def _distinct(values: Ints) -> Ints:
     """Return `np.unique`, whose hash table is several times slower than sorting."""
     values = np.sort(values, axis=None)
-    return values[np.diff(values, prepend=-1) != 0]
+    return np.compress(np.diff(values, prepend=-1) != 0, values)
 
 
 def _positions(states: Ints, wanted: Ints) -> Ints:

@@ -43,7 +43,7 @@ from kubestow.reports.changes.drain import drain_report
 from kubestow.solver import round_run, spare_core
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 from kubestow.solver.plans.replay import ReplayFailure
-from kubestow.solver.timetable import Timetable
+from kubestow.solver.timetable import SEARCH_STAGE, Timetable
 
 FREE_NODES = MoveRequest(goal="free-nodes")
 ZONE = "topology.kubernetes.io/zone"
@@ -313,7 +313,7 @@ def test_unfinished_drain_in_name_order_is_noted(monkeypatch):
 
 
 def test_drain_in_name_order_leaves_time_for_the_search_that_follows_it(monkeypatch):
-    """Indexing takes 10 s, so the output is expected to take 7.5 s, and the first order with its replay 10 s."""
+    """Indexing takes 10 s, so output is expected to take 7.5 s, and the first order 10 s."""
     now, deadlines, run = [0.0], [], drain_search.InNameOrder.run
     monkeypatch.setattr(drain_search.InNameOrder, "run", lambda *a: deadlines.append(a[1]) or run(*a))
 
@@ -544,3 +544,11 @@ def test_the_summary_of_pending_pods_says_that_greedy_exceeded_the_limit(monkeyp
         summary = ks.pending(cluster(node("n", cpu="1"), pod("p").req(cpu="2"))).summary
     assert "exceeded: greedy and its replay 40.0 s" in summary.notes[-1]
     assert summary.notes[-1].endswith("raise the limit to 80 s")
+
+
+def test_late_run_never_advises_a_shorter_limit():
+    now = [0.0]
+    with use_clock(lambda: now[0]), Timetable(25) as timetable:
+        with timetable.charging(SEARCH_STAGE):
+            now[0] = 31
+        assert timetable.notes()[-1].endswith("raise the limit to 40 s")
