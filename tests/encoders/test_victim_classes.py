@@ -7,6 +7,8 @@ from support.builders.devices import claim, device_class, gpu, pod_with_claims, 
 from kubestow.encoders.build import build_problem
 from kubestow.framework.build import build_cluster
 
+pytestmark = pytest.mark.quick
+
 RESOURCE = "example.com/gpu"
 A, B = node("a", cpu="2"), node("b", cpu="2")
 V = pod("v").label(app="web").req(cpu="1").priority(0).on("a")

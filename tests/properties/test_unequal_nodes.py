@@ -23,6 +23,8 @@ from kubestow.solver.search import array_search
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod
 
+pytestmark = pytest.mark.quick
+
 each_property = pytest.mark.parametrize("name", PROPERTIES)
 each_order = pytest.mark.parametrize("worse_node", "ab")
 

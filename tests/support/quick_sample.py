@@ -15,11 +15,10 @@ from support.paths import DATA
 COSTLY_CASES = DATA / "costly-cases.json"
 """The costly cases of each test function, by their `[parameters]`. `make costly-cases` writes it."""
 
-# CPU seconds: the most for one quick case, and for all quick cases of a test function together.
-MAX_CASE_SECONDS = 0.15
-MAX_FUNCTION_SECONDS = 0.3
+# The most CPU time for all quick cases of a test function together.
+MAX_FUNCTION_SECONDS = 0.1
 # A cheaper case stays quick however large its table is.
-NEGLIGIBLE_SECONDS = 0.02
+NEGLIGIBLE_SECONDS = 0.01
 
 
 def mark_later_seeds_slow(cases: list[pytest.Function]) -> None:
@@ -66,8 +65,7 @@ def costly_cases(seconds: Mapping[str, float]) -> dict[str, list[str]]:
         file, cost = function.partition("::")[0], seconds[node_id]
         total = spent.get(function, 0) + cost
         is_needed = file not in files_with_quick_case or (parameters and function not in spent)
-        is_affordable = cost <= MAX_CASE_SECONDS and total <= MAX_FUNCTION_SECONDS
-        if is_needed or is_affordable or cost <= NEGLIGIBLE_SECONDS:
+        if is_needed or total <= MAX_FUNCTION_SECONDS or cost <= NEGLIGIBLE_SECONDS:
             files_with_quick_case.add(file)
             spent[function] = total
         else:

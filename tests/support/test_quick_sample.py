@@ -19,11 +19,14 @@ def test_row_without_a_seed_is_never_slow(request, row):
 
 
 COSTS = {
-    "a costly test": ({"f::a": 0.1, "f::b": 1}, {"f::b": [""]}),
+    "a costly test": ({"f::a": 0.05, "f::b": 1}, {"f::b": [""]}),
     "the cheapest test of a file": ({"f::a": 2, "f::b": 1, "g::a": 3}, {"f::a": [""]}),
     "the cheapest case of a table": ({"f::a": 0, "f::b[x]": 2, "f::b[y]": 1}, {"f::b": ["[x]"]}),
-    "a table that is costly in total": ({"f::a[x]": 0.14, "f::a[y]": 0.1, "f::a[z]": 0.1}, {"f::a": ["[x]"]}),
-    "a large table of cheap cases": ({f"f::a[{k}]": 0.01 for k in range(100)}, {}),
+    "a table that is costly in total": (
+        {"f::a[x]": 0.05, "f::a[y]": 0.04, "f::a[z]": 0.04},
+        {"f::a": ["[x]"]},
+    ),
+    "a large table of cheap cases": ({f"f::a[{k}]": 0.005 for k in range(100)}, {}),
 }
 
 

@@ -9,6 +9,8 @@ from support.generators.device_shares import gpu_node, pod_with_share, round_of,
 import kubestow as ks
 from kubestow.models.eviction_limits import EvictionLimits
 
+pytestmark = pytest.mark.quick
+
 HELD = EvictionLimits(rights="kube-scheduler")
 RIGHTS = "kube-scheduler could make these preemptions"
 PREEMPTOR = pod("new").req(cpu="1").priority(9)

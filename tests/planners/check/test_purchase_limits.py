@@ -6,6 +6,8 @@ import kubestow as ks
 from kubestow.instances.node_groups.file import read_catalogue
 from kubestow.planners.check.documents import check_document
 
+pytestmark = pytest.mark.quick
+
 TYPE = "node.kubernetes.io/instance-type"
 GROUPS = [
     {"name": name, "price": price, "template": {"labels": {TYPE: name}, "allocatable": {"cpu": cpus}}}

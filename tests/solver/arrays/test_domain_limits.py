@@ -5,6 +5,8 @@ from support.builders.core import cluster, node
 from support.builders.devices import claim, device_class, gpu, pod_with_claims, slice_, slice_on, zone
 from support.runners.kernels import model_of
 
+pytestmark = pytest.mark.quick
+
 FIRST_POOL = slice_("first", gpu("g0"), gpu("g1"), nodeSelector=zone("z1"))
 FURTHER_SLICES = {
     "another pool of the zone": ([slice_("second", gpu("g2"), nodeSelector=zone("z1"))], [3]),
