@@ -57,6 +57,9 @@ OF_TERMINATING: Final = Right(
     "default_preemption.go",
 )
 BY_QUEUE: Final = Right("queue", "preempt for a queueing system, such as Kueue", "that system's controller")
+BESIDE_AFFINITY: Final = Right(
+    "affinity", "preempt for a pod whose affinity needs a pod of lower priority", "default_preemption.go"
+)
 BEYOND_NEED: Final = Right(
     "need", "preempt for a pod that fits elsewhere, or choose these victims", "default_preemption.go"
 )
@@ -70,6 +73,7 @@ RIGHTS: Final = {
         FOR_DEVICE,
         OF_TERMINATING,
         BY_QUEUE,
+        BESIDE_AFFINITY,
         BEYOND_NEED,
     )
 }

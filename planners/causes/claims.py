@@ -24,6 +24,8 @@ from .facts import fact
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
+    from numpy.typing import NDArray
+
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.claims import Alternative, ClaimSpec, Request
     from ...framework.dra.devices import Device
@@ -140,7 +142,10 @@ def nearest_by_devices(state: State, i: int, nodes: Bools) -> tuple[int, list[Am
     supplies = [_DeviceSupply(index, claims, requests) for requests in alike.values()]
     lacking = np.array([np.maximum(each.needed - each.free, 0) for each in supplies])
     lacking_if_idle = np.array([np.maximum(each.needed - each.total, 0) for each in supplies])
-    n = int(numbers[np.lexsort((lacking.sum(axis=0)[numbers], lacking_if_idle.sum(axis=0)[numbers]))[0]])
+    for n_missing in (lacking_if_idle.sum(axis=0), lacking.sum(axis=0)):
+        numbers = numbers[n_missing[numbers] == n_missing[numbers].min()]
+    scarce = supplies[int(lacking[:, numbers[0]].argmax())]
+    n = int(numbers[scarce.largest_shares(numbers).argmax()])
     short = [each.on(n, nodes) for k, each in enumerate(supplies) if lacking[k, n]]
     _, held = short[0] if short else supplies[0].on(n, nodes)
     return n, [amount for amount, _ in short], {j: held[j] for j in sorted(held) if state.node_of[j] >= 0}
@@ -173,6 +178,14 @@ class _DeviceSupply:
             and tolerated(device.taints, self._wanted.tolerations)
             and is_within(self._claims.consumed(device.identity), self._wanted.usage_limits(device))
         )
+
+    def largest_shares(self, numbers: Ints) -> NDArray[np.float64]:
+        """Return for some nodes the largest share of the request that one of their exhausted devices has."""
+        shares = np.zeros(len(self.total))
+        for amount, device, _ in self._exhausted(self._devices):
+            reaching = _nodes_of(self._index, device)
+            shares[reaching] = np.maximum(shares[reaching], amount.free / amount.needed)
+        return shares[numbers]
 
     def on(self, n: int, nodes: Bools) -> tuple[Amount, Counter[int]]:
         """Return the numbers of node n, and the amount that each pod holds there."""
@@ -296,9 +309,13 @@ def _holding_claims(state: State, i: int, own: set[str], devices: Sequence[Devic
             result.id in ids and not result.admin for result in allocation.results
         ):
             continue
+        # A further user of a share of a device would get no capacity of its own.
+        is_shareable = not (
+            claim.metadata.owner_references or any(each.consumed for each in allocation.results)
+        )
         if not any(_may_run(state, consumer) for consumer in consumers):
             holders["idle-claim"].append(claim.key)
-        elif claim.namespace == namespace and not claim.metadata.owner_references and claim.key not in own:
+        elif claim.namespace == namespace and is_shareable and claim.key not in own:
             holders["shareable-claim"].append(claim.key)
         elif claim.status.allocation:  # the cluster may not have the others yet
             holders["used-claim"].append(claim.key)

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ...framework.definitions.arrays import Bools
+    from ...framework.index.cluster import Cluster
     from ...framework.rules.groups import Group
     from ...framework.state.state import State
 
@@ -56,6 +57,23 @@ def group_cause(state: State, i: int, group: Group, eligible: Bools) -> RootCaus
         if claims := shared_claims(cluster, i, group.members):
             return RootCause("gang", fact("gang-devices", name, claim=claims))
     return RootCause("gang", fact("gang", name))
+
+
+def domain_cause(cluster: Cluster, i: int, eligible: Bools) -> RootCause | None:
+    """Return the cause of a member whose group would fit on the `eligible` nodes, but in no empty domain."""
+    group, demand = group_of(cluster, i), resource_demand(cluster, i)
+    if group is None or demand is None or group.running:
+        return None
+    copies = cluster.allowed_pods * eligible
+    for r in np.flatnonzero(demand).tolist():
+        copies = np.minimum(copies, cluster.allocatable[r] // demand[r])
+    n_others = sum(cluster.pods[j].request != cluster.pods[i].request for j in group.pending)
+    for key in group.topology_keys:
+        ids = cluster.domains(key).ids
+        by_domain = np.bincount(ids[ids >= 0], copies[ids >= 0])
+        if by_domain.max(initial=0) < group.quorum - n_others <= by_domain.sum():
+            return RootCause("gang", fact("gang-topology", (job_of(cluster, i) or group).key, key=key))
+    return None
 
 
 def may_start(state: State, i: int, fitting: Bools) -> bool:

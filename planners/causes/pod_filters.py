@@ -33,6 +33,7 @@ _OTHER_STATIC_FILTERS: Final = tuple(
 # Filters whose verdict does not depend on other pods, in the order in which they are applied.
 PERMANENT_FILTERS: Final = (*VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILTERS)
 _ORDER: Final = (*PERMANENT_FILTERS, names.NODE_RESOURCES_FIT)
+_RULES_BETWEEN_PODS: Final = (names.NODE_PORTS, names.INTER_POD_AFFINITY)
 _MAX_STATIC_RESULTS: Final = 256
 
 
@@ -99,8 +100,15 @@ class PodFilters:
     def last_transient(
         self, nodes: Bools, only: Container[str | None] | None = None
     ) -> tuple[FilterPlugin | None, Bools]:
-        """Return any transient filter that removes the last of some nodes, and the nodes before it."""
-        for plugin in (each for each in self.order.transient if only is None or each.name in only):
+        """Return any transient filter that removes the last of some nodes, and the nodes before it.
+
+        A rule between pods that alone removes all goes first, since no free capacity would help.
+        """
+        plugins = [each for each in self.order.transient if only is None or each.name in only]
+        for plugin in plugins:
+            if plugin.name in _RULES_BETWEEN_PODS and not self.passing(plugin, nodes).any():
+                return plugin, nodes
+        for plugin in plugins:
             if not np.count_nonzero(passing := self.passing(plugin, nodes)):
                 return plugin, nodes
             nodes = passing

@@ -30,7 +30,7 @@ from ...models.lifecycle.owners import Owners, owner_key
 from ...models.pending import MAX_NAMES
 from .claims import requested_devices, unmet_constraint
 from .facts import RootCause, fact
-from .gangs import group_cause
+from .gangs import domain_cause, group_cause
 from .missing import (
     missing_labels,
     missing_topology_label,
@@ -122,6 +122,7 @@ def _filtered(filters: PodFilters, excluded: Bools | None, among: Bools | None) 
     if not np.count_nonzero(nodes):
         return _permanent_cause(filters, excluded, among)
     if cause := _transient_cause(filters, nodes):
+        cause = (cause.kind == "capacity" and domain_cause(cluster, i, nodes)) or cause
         return cause.with_facts(*lost) if (lost := lost_capacity(filters, among)) else cause
     framework = framework_for(cluster, i)
     if state.nominated and not len(framework.filter_all(state, i, nominated=True).feasible):

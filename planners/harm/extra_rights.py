@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Final
 
 from ...framework.definitions import rights
 from ...framework.planning.rights.obstacles import needs_devices
+from ...framework.rules.affinity_groups import term_matcher
 from ...framework.rules.queue_preemption import queue_class_of
 from ...framework.rules.rights import is_held, reach_of
 from ...models.plan import ExtraRight
@@ -116,5 +117,19 @@ def _named_rights(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, rig
             yield i, rights.FOR_DEVICE
         elif any(pods[v].terminating and pods[v].priority >= pods[i].priority for v in victims_on[node]):
             yield i, rights.OF_TERMINATING
+        elif has_queued_victims and pods[i].pod.spec.queueing:
+            yield i, rights.BY_QUEUE
         else:
-            yield i, rights.BY_QUEUE if has_queued_victims and pods[i].pod.spec.queueing else None
+            yield i, rights.BESIDE_AFFINITY if _needs_lower_pod(cluster, i, node) else None
+
+
+def _needs_lower_pod(cluster: Cluster, i: int, node: int) -> bool:
+    """Whether only pods that a dry run removes from a node satisfy the required affinity of pod i there."""
+    pods, terms = cluster.pods, cluster.pods[i].terms.required_affinity
+    if not terms or (matcher := term_matcher(cluster, *terms)) is None:
+        return False
+    matching = [j for j in cluster.bound if pods[j].count_class in matcher.weight_by_count_class]
+    removed = {j for j in matching if pods[j].initial_node == node and pods[j].priority < pods[i].priority}
+    kept_nodes = [pods[j].initial_node for j in matching if j not in removed]
+    domains = (cluster.domains(term.topology_key).ids for term in terms)
+    return bool(removed) and any(ids[node] not in ids[kept_nodes] for ids in domains)

@@ -45,6 +45,11 @@ ROUNDS = {
         pod("old").req(cpu="4").priority(10).on("n").terminating(),
         pod("new").req(cpu="1"),
     ),
+    rights.BESIDE_AFFINITY: cluster(
+        *FULL_NODE,
+        pod("cache").label(app="cache").on("n"),
+        pod("new").req(cpu="1").priority(10).affinity("rack", {"app": "cache"}),
+    ),
     rights.BEYOND_NEED: cluster(
         node("n", cpu="4"),
         pod("old").req(cpu="3").on("n"),

@@ -1,18 +1,19 @@
 """The causes of `solve` and `compare` have amounts and holders, and follow the minimal conflict."""
 
 from support.builders import devices
-from support.builders.core import cluster, node, pod
+from support.builders.core import cluster, group, node, pod
+from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
 
 import kubestow as ks
 from kubestow.planners.diagnosis.suggest import conflicts
 from kubestow.reports.diagnosis.details import with_details
 
-# Preemption would free the cpu, but not the port.
-PORT_BEHIND_SHORTAGE = (
-    node("a"),
+# Preemption would free the cpu, but not add a zone.
+ZONES_BEHIND_SHORTAGE = (
+    node("a", zone="z"),
     pod("low").req(cpu="4").on("a"),
-    pod("proxy").host_port(80).priority(9).on("a"),
-    pod("web").req(cpu="1").host_port(80).priority(5),
+    pod("old").label(app="web").priority(9).on("a"),
+    pod("web").label(app="web").req(cpu="1").spread("zone", min_domains=2).priority(5),
 )
 
 
@@ -21,14 +22,15 @@ def causes(*objects):
 
 
 def test_conflict_replaces_the_filters_cause_in_solve_and_compare():
-    comparison = ks.compare(cluster(*PORT_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
-    for [cause] in (causes(*PORT_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
-        assert cause.text == "no placement satisfies: hostPort 80/TCP"
+    comparison = ks.compare(cluster(*ZONES_BEHIND_SHORTAGE), workers=1, work_limit=2).comparison
+    for [cause] in (causes(*ZONES_BEHIND_SHORTAGE), comparison.greedy.pending_causes):
+        assert cause.text.startswith("no placement satisfies: ")
+        assert "minDomains" in cause.text
 
 
 def test_large_round_keeps_the_filters_cause(monkeypatch):
     monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
-    [cause] = causes(*PORT_BEHIND_SHORTAGE)
+    [cause] = causes(*ZONES_BEHIND_SHORTAGE)
     assert (cause.fact.rule, cause.conflict) == ("shortage", ())
 
 
@@ -59,3 +61,27 @@ def test_device_shortage_names_the_class_the_amounts_and_the_holder():
     assert cause.text == f"too few usable devices on eligible nodes for 2 {amount.resource}"
     assert (amount.needed, amount.free, amount.allocatable) == (2, 1, 3)
     assert (holder.name, holder.amount) == ("default/first", 2)
+
+
+def test_port_that_every_node_holds_comes_before_a_shortage(monkeypatch):
+    monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
+    proxy = pod("proxy").req(cpu="4").host_port(80).on("a")
+    [cause] = causes(node("a"), proxy, pod("web").req(cpu="1").host_port(80))
+    assert cause.fact.rule == "host-port"
+
+
+def test_gang_that_no_empty_rack_holds_is_not_called_a_shortage(monkeypatch):
+    monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
+    full = [(node(n).label(rack=n), pod(f"old-{n}").req(cpu="4").on(n)) for n in "ab"]
+    members = pod("member").req(cpu="3").member("train").times(2)
+    [cause] = causes(*full[0], *full[1], group("train", "rack", gang=2), members)
+    assert (cause.fact.rule, cause.fact.objects) == ("gang-topology", ("default/train",))
+
+
+def test_best_node_for_a_share_has_the_most_left_and_no_claim_to_share():
+    nodes = [gpu_node(name, "1000") for name in "ab"]
+    holders = [running_share(f"old-{n}", n, "g0", milli) for n, milli in (("a", "900"), ("b", "700"))]
+    snapshot = round_of(*nodes, *holders, pod_with_share("new", "500"))
+    [cause] = ks.solve(snapshot, workers=1, work_limit=2).plan.pending_causes
+    assert (cause.details.nearest.node, cause.details.amounts[0].free) == ("b", 300)
+    assert [each.rule for each in cause.details.facts] == ["used-claim"]
