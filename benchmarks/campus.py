@@ -4,7 +4,8 @@ from functools import partial
 from typing import Any
 
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.plan import Plan
+from kubestow.models.eviction_limits import EvictionLimits
+from kubestow.models.plan import Plan, Rights
 from kubestow.models.tiers import kind_of, level_tier
 from kubestow.planners.first_attempt import after_first_attempt
 from kubestow.solver.api import SolveOptions, solve_both_rounds
@@ -12,6 +13,7 @@ from kubestow.solver.api import SolveOptions, solve_both_rounds
 from .gaps import WIDE_GAP_COLUMNS, second_search
 from .gate.campus import campus_cluster
 from .gate.drivers import driver_cluster
+from .gate.edge.cluster import edge_cluster
 from .gate.inference.cluster import inference_cluster
 from .registry import BenchSpec, Column, FurtherTable, register
 from .rights import placed_by_priority
@@ -22,12 +24,19 @@ def _total(plan: Plan, kind: str) -> int:
 
 
 def measure(
-    nodes: int, seconds: float, shape: str = "campus", *, searches_again: bool = False
+    nodes: int,
+    seconds: float,
+    shape: str = "campus",
+    seed: int = 1,
+    rights: Rights = "full",
+    *,
+    searches_again: bool = False,
 ) -> dict[str, Any]:
-    generators = {"campus": campus_cluster, "inference": inference_cluster}
+    generators = {"campus": campus_cluster, "inference": inference_cluster, "edge": edge_cluster}
     generate = generators.get(shape) or partial(driver_cluster, shape=shape)
-    cluster = after_first_attempt(snapshot_of(generate(1, n_nodes=nodes)))
-    solved, baseline = solve_both_rounds(cluster, SolveOptions(time_limit=seconds))
+    cluster = after_first_attempt(snapshot_of(generate(seed, n_nodes=nodes)))
+    options = SolveOptions(time_limit=seconds, limits=EvictionLimits(rights=rights))
+    solved, baseline = solve_both_rounds(cluster, options)
     greedy, optimal = baseline.plan, solved.plan
     pending = sum(not pod.spec.node_name for pod in cluster.pods)
     gap = sum(abs(tier.value - (tier.bound or 0)) for tier in optimal.tiers if level_tier(tier.name))
@@ -98,5 +107,24 @@ DRIVERS = register(
             WIDE_GAP_COLUMNS,
             only_with="wide_tier",
         ),
+    )
+)
+
+EDGE = register(
+    BenchSpec(
+        name="edge",
+        title="Gangs with a driver and workers",
+        description=(
+            "The same on a generated edge cluster, with Spark and MPI jobs as rack gangs, SR-IOV functions "
+            "and shared NICs.\nThe search was not tuned on its seed, 4. With kube-scheduler's "
+            "[rights](model.md#rights), the bounds are weak,\nso the pod gap says little."
+        ),
+        cases=tuple(
+            {"nodes": nodes, "seconds": 60.0, "rights": rights}
+            for nodes, rights in ((300, "full"), (300, "kube-scheduler"), (1000, "full"))
+        ),
+        quick_cases=({"nodes": 10, "seconds": 0.3, "rights": "full"},),
+        measure=partial(measure, shape="edge", seed=4),
+        columns=(Column("rights", "{rights}"), *CAMPUS.columns),
     )
 )
