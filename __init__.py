@@ -58,7 +58,7 @@ if TYPE_CHECKING:
     from .api.verification import check
     from .models.errors import KubestowError
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 _aliases.install()
 
