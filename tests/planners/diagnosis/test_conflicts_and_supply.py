@@ -18,19 +18,25 @@ def explained(*objects, time_limit=600):
     return result.summary, " ".join(str(result).split())
 
 
+# Preemption would free the cpu, but not add a zone.
+FULL_ZONE = (
+    node("a", zone="z"),
+    pod("low").req(cpu="4").on("a"),
+    pod("old").label(app="web").priority(9).on("a"),
+)
+SPREAD_WEB = WEB.spread("zone", min_domains=2).priority(5)
+
+
 def test_conflict_replaces_a_shortage_that_preemption_would_lift():
-    running = [pod("low").req(cpu="4").on("a"), pod("proxy").host_port(80).priority(9).on("a")]
-    summary, text = explained(node("a"), *running, WEB.host_port(80).priority(5))
-    assert [rule.kind for rule in summary.causes[0].conflict] == ["hostPort"]
-    assert "1 pod: no placement satisfies: hostPort 80/TCP" in text
-    assert "default/proxy" in text
-    assert "default/low" not in text
+    summary, text = explained(*FULL_ZONE, SPREAD_WEB)
+    assert [each.fact.rule for each in summary.causes] == ["conflict"]
+    assert "1 pod: no placement satisfies: " in text
+    assert "minDomains" in text
+    assert "held by default/low" not in text
 
 
 def test_classes_with_one_filter_cause_are_divided_by_their_conflicts():
-    running = [pod("low").req(cpu="4").on("a"), pod("proxy").host_port(80).priority(9).on("a")]
-    proxies = WEB.named("edge").host_port(80).priority(5)
-    summary, _ = explained(node("a"), *running, WEB.never().times(2), proxies)
+    summary, _ = explained(*FULL_ZONE, WEB.never().times(2), SPREAD_WEB.named("edge"))
     assert [(len(each.pods), each.fact.rule) for each in summary.causes] == [(2, "shortage"), (1, "conflict")]
     assert summary.causes[1].details.pod == "default/edge"
 
