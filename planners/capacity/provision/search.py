@@ -73,7 +73,8 @@ _MIN_UNSTEERED_SECONDS: Final = 1.0
 _EXTRA_SECONDS: Final = 2.0
 _TRIALS_FOR_SUPPORTERS: Final = 3  # the multiple of `trial_seconds` that `_place_with_supporters` needs
 # Solving the round of a purchase spends as long on a pending pod as indexing does on so many running ones.
-_PENDING_POD_COST: Final = 11
+_PENDING_POD_COST: Final = 10
+_GREEDY_COST: Final = 1.25  # of that round if kube-scheduler chooses the nodes, instead of given bindings
 # The search is hurried if kube-scheduler needs more than both these seconds and this share of the time.
 _HURRIED_SECONDS: Final = 3.0
 _HURRIED_SHARE: Final = 0.15
@@ -210,11 +211,12 @@ def _predicted_times(supply: Supply, timetable: Timetable, deadline: Deadline) -
     """Predict the steps from the time that indexing has taken."""
     timetable.indexing_seconds = seconds = timetable.elapsed
     share = supply.n_pods / len(supply.sample.problem.cluster.pods)
-    greedy_seconds = pass_seconds(seconds, _PENDING_POD_COST * share)
+    replay_seconds = pass_seconds(seconds, _PENDING_POD_COST * share)
+    greedy_seconds = _GREEDY_COST * replay_seconds
     is_hurried = greedy_seconds > max(_HURRIED_SECONDS, _HURRIED_SHARE * deadline.remaining)
     timetable.expect(first_plan_seconds=greedy_seconds, output_seconds=seconds)
-    end = deadline.reserving(greedy_seconds + timetable.output_seconds) if is_hurried else deadline
-    trial_seconds = greedy_seconds / TRIALS_PER_CANDIDATE
+    end = deadline.reserving(replay_seconds + timetable.output_seconds) if is_hurried else deadline
+    trial_seconds = replay_seconds / TRIALS_PER_CANDIDATE
     return _StepTimes(is_hurried, end, greedy_seconds, trial_seconds, timetable.output_seconds)
 
 
