@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self, TypeAlias, TypeVar, cast
 
 from ..models.memory import collection_paused
-from .deadline import Deadline, OutOfTime
+from .deadline import NEVER, Deadline, OutOfTime
 from .engines.engine import BackgroundTask
 from .failures import collecting_errors, containing_errors, report
 
@@ -28,17 +28,17 @@ def _result_of(step: Callable[[], T], deadline: Deadline) -> tuple[T | None, lis
     return None, notes
 
 
-def _send_results(steps: Steps, deadline: Deadline, send: Callable[[Any], None]) -> None:
+def _send_results(steps: Steps, _: None, send: Callable[[Any], None]) -> None:
     for step in steps:
-        send(_result_of(step, deadline))
+        send(_result_of(step, NEVER))
 
 
 class _Chain:
     """Steps of which later ones may use the work of earlier ones, and their results so far."""
 
-    def __init__(self, steps: Steps, deadline: Deadline, *, forked: bool) -> None:
+    def __init__(self, steps: Steps, *, forked: bool) -> None:
         self.steps, self.results = list(steps), list[Any]()
-        self.process = BackgroundTask(_send_results, steps, deadline) if forked and steps else None
+        self.process = BackgroundTask(_send_results, steps) if forked and steps else None
 
     def advance(self, deadline: Deadline) -> bool:
         """Add the next result; return False if the process has not sent it by a deadline."""
@@ -57,12 +57,13 @@ class _Chain:
 class OptionalSteps:
     """The results of some independent chains of steps. A context manager.
 
-    If `forked`, a child process for each chain starts at once, and is ended wherever it is, so no step needs
-    an estimate of its time. Otherwise steps run on demand, and are aborted at a checkpoint. Ctrl-C ends all.
+    If `forked`, a child process for each chain starts at once, and works until the block ends. So no step
+    needs an estimate of its time, and one that ends after the deadline counts if nobody had to wait for it.
+    Otherwise steps run on demand, and are aborted at a checkpoint. Ctrl-C ends all.
     """
 
     def __init__(self, chains: Sequence[Steps], deadline: Deadline, *, forked: bool) -> None:
-        self._chains = [_Chain(steps, deadline, forked=forked) for steps in chains]
+        self._chains = [_Chain(steps, forked=forked) for steps in chains]
         self._deadline = deadline
         self.interrupted = False
 

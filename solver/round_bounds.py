@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
@@ -11,25 +10,15 @@ from .engines.engine import BackgroundTask
 from .failures import report
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
     from ..framework.index.cluster import Cluster
-    from .deadline import Deadline
     from .round_clock import RoundClock
     from .search.audit import Audit
     from .search.final_bounds import BoundsSoFar, FinalBounds
     from .search.result import RoundResult
 
-_BACKGROUND_NICENESS: Final = 10
 # So that a quick answer does not wait, certificates get at most some seconds or a share of the run so far.
 _CERTIFY_SECONDS: Final = 6.0
 _ELAPSED_SHARE: Final = 0.25
-
-
-def _bounds_on_idle_cores(work: FinalBounds, deadline: Deadline, send: Callable[[BoundsSoFar], None]) -> None:
-    """From a child process, work on the final bounds whenever the other processes leave a core free."""
-    os.nice(_BACKGROUND_NICENESS)
-    work.run(deadline, send)
 
 
 class RoundBounds:
@@ -83,8 +72,14 @@ class RoundBounds:
             self.audit.seconds + free_seconds, deadline.remaining, self._certifying_seconds
         )
         self._task_costs = result.valuation.costs
-        gives_way = beside_greedy or (is_open and self._clock.analysis_seconds > 0)
-        self._task = BackgroundTask(_bounds_on_idle_cores if gives_way else FinalBounds.run, work, deadline)
+        self._task = BackgroundTask(FinalBounds.run, work, deadline)
+        if beside_greedy:
+            self.give_way()
+
+    def give_way(self) -> None:
+        """From now on, let the process use only a core that the others leave free."""
+        if self._task is not None:
+            self._task.lower_priority()
 
     def close(self) -> None:
         """End the process."""

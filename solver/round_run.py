@@ -181,11 +181,13 @@ class RoundRun:
         solved, _ = self._build_and_replay(greedy.outcome, greedy.value, "greedy", stats, end_of_diagnosis)
         return self._timed(solved, begin)
 
-    def end_of_analyses(self) -> Deadline:
-        """Return the deadline of analyses that start now. Those of a small round always have time to end."""
+    def start_analyses(self) -> Deadline:
+        """Let the analyses go before the final bounds; return their deadline, ample for a small round."""
         clock = self.clock
         if clock.options.work_limit:
             return NEVER
+        if clock.analysis_finishes:
+            self._bounds.give_way()
         end = clock.end_of_work.reserving(0.0 if clock.forks else self._bounds.reserved_seconds)
         if len(self.cluster.pending) <= _SMALL_ROUND_PODS:  # even on a busy machine
             end = max(end, Deadline.after(2 * sum(clock.analysis_finishes) * clock.finish_seconds))

@@ -53,7 +53,7 @@ def analysed(
 
     `explain` adds the caller's results, such as root causes. It always runs, beside the later analyses.
     """
-    clock, deadline = round_.clock, round_.end_of_analyses()
+    clock, deadline = round_.clock, round_.start_analyses()
     rights = RightsCount(best.cluster, best.outcome)
     estimate = partial(estimate_without_violations, best)
     fair = EqualRightsSearch(rights, round_.baseline.result(), clock, deadline)

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
 
 _MAX_WAIT_SECONDS = 1e6  # a longer timeout overflows
 _PARENT_CHECK_SECONDS = 0.5
+_BACKGROUND_NICENESS = 10
 
 
 def require_engine(options: SolveOptions) -> None:
@@ -181,6 +182,13 @@ class BackgroundTask(Processes):
     def is_busy(self) -> bool:
         """Whether it runs, and has no message waiting."""
         return any(not connection.poll() for connection in self._running)
+
+    def lower_priority(self) -> None:
+        """Let the operating system prefer the other processes of this run."""
+        niceness = os.nice(0) + _BACKGROUND_NICENESS
+        for _, process in self._running.values():
+            with suppress(ProcessLookupError):
+                os.setpriority(os.PRIO_PROCESS, process.pid, niceness)
 
     def has_message_by(self, deadline: Deadline) -> bool:
         """Wait for a message or a deadline; return whether `receive` has one, or finds the process ended."""

@@ -2,11 +2,13 @@
 
 import os
 import sys
+from multiprocessing import active_children
 from threading import Event
 
 import pytest
 
 from kubestow.solver.deadline import NEVER, Deadline
+from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.spare_core import SpareCoreTask
 
 needs_fork = pytest.mark.skipif(sys.platform != "linux", reason="needs fork")
@@ -46,3 +48,15 @@ def test_result_that_has_arrived_is_returned_after_any_deadline():
     with SpareCoreTask(lambda: 7, forked=True) as task:
         task.result()
         assert task.result_by(Deadline(-1)) == task.result_by(NEVER) == 7
+
+
+@needs_fork
+def test_background_task_can_give_way_to_its_parent():
+    before = set(active_children())
+    task = BackgroundTask(lambda *_: Event().wait(), None)
+    try:
+        task.lower_priority()
+        [process] = set(active_children()) - before
+        assert os.getpriority(os.PRIO_PROCESS, process.pid) == min(os.nice(0) + 10, 19)
+    finally:
+        task.close()

@@ -104,6 +104,16 @@ def test_blocked_process_is_ended_and_its_earlier_results_are_kept():
     assert set(multiprocessing.active_children()) <= before
 
 
+@needs_fork
+def test_process_finishes_its_step_after_the_deadline_while_the_caller_is_busy():
+    def step():
+        checkpoint(1_000_000)
+        return 1
+
+    with OptionalSteps([[step]], Deadline(0), forked=True) as steps:
+        assert steps.result(step, Deadline.after(60)) == 1
+
+
 def test_ctrl_c_in_an_analysis_keeps_the_plan(monkeypatch):
     def interrupt(_):
         raise KeyboardInterrupt
