@@ -11,7 +11,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
+import numpy as np
+
 from ...framework.definitions import rights
+from ...framework.index.caches import Dependency, cached
 from ...framework.planning.rights.obstacles import needs_devices
 from ...framework.rules.affinity_groups import term_matcher
 from ...framework.rules.queue_preemption import queue_class_of
@@ -25,12 +28,14 @@ from ...solver.steering.run import Guide, SteeredRun, units_by_priority
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
+    from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
     from ...solver.plans.outcome import Outcome, SolvedRound
 
 # The time for the cycles of a plan that comes without a time limit.
 _SECONDS: Final = 3.0
+_NO_PODS: Final = np.zeros((0, 2), dtype=np.int64)
 
 
 def with_extra_rights(solved: SolvedRound, plan: Plan | None = None) -> Plan:
@@ -128,8 +133,18 @@ def _needs_lower_pod(cluster: Cluster, i: int, node: int) -> bool:
     pods, terms = cluster.pods, cluster.pods[i].terms.required_affinity
     if not terms or (matcher := term_matcher(cluster, *terms)) is None:
         return False
-    matching = [j for j in cluster.bound if pods[j].count_class in matcher.weight_by_count_class]
-    removed = {j for j in matching if pods[j].initial_node == node and pods[j].priority < pods[i].priority}
-    kept_nodes = [pods[j].initial_node for j in matching if j not in removed]
+    by_class = _bound_by_count_class(cluster)
+    matching = [by_class[k] for k in matcher.weight_by_count_class if k in by_class]
+    nodes, priorities = np.concatenate([_NO_PODS, *matching]).T
+    is_removed = (nodes == node) & (priorities < pods[i].priority)
     domains = (cluster.domains(term.topology_key).ids for term in terms)
-    return bool(removed) and any(ids[node] not in ids[kept_nodes] for ids in domains)
+    return bool(is_removed.any()) and any(ids[node] not in ids[nodes[~is_removed]] for ids in domains)
+
+
+@cached(Dependency.PODS)
+def _bound_by_count_class(cluster: Cluster) -> dict[int, Ints]:
+    """Return the node and priority of each running pod."""
+    rows = defaultdict(list)
+    for info in map(cluster.pods.__getitem__, cluster.bound):
+        rows[info.count_class].append((info.initial_node, info.priority))
+    return {count_class: np.array(own, dtype=np.int64) for count_class, own in rows.items()}
