@@ -62,15 +62,18 @@ def analysed(
     on_rights += [fair.first_plan, fair.better_plan] if greedy else []
     chains: list[Steps] = [on_rights if rights.applies else [], [estimate] if violates else []]
 
-    with OptionalSteps([] if round_.interrupted else chains, deadline, forked=clock.forks) as steps:
+    is_forked = clock.forks
+    with OptionalSteps([] if round_.interrupted else chains, deadline, forked=is_forked) as steps:
 
         def with_rights(plan: Plan, by: Deadline) -> Plan:
             relying = steps.result(rights.relying_pods, by) if rights.applies else {}
             return with_counted_rights(best.cluster, plan, relying)
 
-        # Root causes name the rights, if those are known while there is still time for the causes.
-        end_of_waiting = deadline.reserving(clock.short_step_seconds if clock.forks else 0.0)
-        counted = replace(best, plan=with_rights(best.plan, end_of_waiting))
+        # Greedy's root causes name the rights, if those are known while there is still time for the causes.
+        counted = best
+        if greedy or not is_forked:
+            end_of_waiting = deadline.reserving(clock.short_step_seconds if is_forked else 0.0)
+            counted = replace(best, plan=with_rights(best.plan, end_of_waiting))
         plan = with_rights(round_.to_the_end(lambda: explain(counted, deadline)), deadline)
         equal_rights = steps.result(fair.first_plan) if plan.extra_rights else None
         plan = plan.model_copy(update={"without_violations": steps.result(estimate)})
