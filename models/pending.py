@@ -42,11 +42,11 @@ CauseKind = Literal[
 """
 
 
-def first_names(names: Iterable[str], total: int = 0) -> str:
+def first_names(names: Iterable[str], total: int = 0, separator: str = ", ") -> str:
     """List the first few distinct names, and count the others, which may be part of a `total`."""
     distinct = list(dict.fromkeys(names))
     others = max(total, len(distinct)) - MAX_NAMES
-    return ", ".join(distinct[:MAX_NAMES]) + (f" and {others} more" if others > 0 else "")
+    return separator.join(distinct[:MAX_NAMES]) + (f" and {others} more" if others > 0 else "")
 
 
 class SuggestedStep(SparseModel):

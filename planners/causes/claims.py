@@ -111,17 +111,19 @@ def _unallocated_requests(state: State, i: int) -> list[Request]:
     return [request for spec in specs for request in spec.requests]
 
 
-def requested_devices(state: State, i: int) -> Iterator[str]:
-    """Yield the amounts that pod i needs, such as `2 gpu`; of a prioritised list, the last resort."""
+def requested_devices(state: State, i: int) -> str:
+    """Name the amounts that pod i needs, such as `2 gpu and 1 nic`; of a prioritised list, the last one."""
+    cluster, others = state.cluster, list[str]()
+    backed = device_backed_resources(cluster, i)
+    counts = Counter({name: cluster.pods[i].request[cluster.resource_index[name]] for name in backed})
     for wanted in (request.alternatives[-1] for request in _unallocated_requests(state, i)):
-        shares = [
-            f"{format_quantity(amount)} {_capacity_name(wanted, name)}"
-            for name, amount in wanted.capacity_requests.items()
-        ]
-        count = "all" if wanted.all_devices else wanted.count
-        yield from shares if shares and count == 1 else [f"{count} {wanted.device_class}"]
-    for name in device_backed_resources(state.cluster, i):
-        yield f"{state.cluster.pods[i].request[state.cluster.resource_index[name]]} {name}"
+        if wanted.all_devices:
+            others.append(f"all {wanted.device_class}")
+        elif wanted.count == 1 and (shares := wanted.capacity_requests.items()):
+            others += (f"{format_quantity(n)} {_capacity_name(wanted, name)}" for name, n in shares)
+        else:
+            counts[wanted.device_class] += wanted.count
+    return " and ".join([*(f"{n} {name}" for name, n in counts.items()), *others])
 
 
 def _capacity_name(wanted: Alternative, name: str) -> str:

@@ -290,7 +290,7 @@ def _transient_cause(filters: PodFilters, eligible: Bools) -> RootCause | None:
         return shortage(filters.data[plugin], state, i, nodes)
     scope = scope_of(cluster, i)
     if plugin.name == names.DYNAMIC_RESOURCES:
-        too_few = fact("devices", *requested_devices(state, i), scope=scope)
+        too_few = fact("devices", requested_devices(state, i), scope=scope)
         return RootCause("capacity", unmet_constraint(state, i, nodes) or too_few)
     n_labels = sum((cluster.domains(key).present for key in partial_keys), start=np.ones(len(nodes)))
     _, shortfalls = filters.rejection(plugin, int((nodes * n_labels).argmax()))

@@ -100,7 +100,8 @@ def _fields(fact: Fact) -> dict[str, str]:
     count = int(fact.values.get("count", len(fact.objects)))
     return {
         **{name: SPECIAL_VALUES.get((name, value), str(value)) for name, value in fact.values.items()},
-        "objects": first_names(fact.objects, count),
+        # Each object of `devices` is the whole request of some of the pods.
+        "objects": first_names(fact.objects, count, ", or for " if fact.rule == "devices" else ", "),
         "quoted": shlex.quote(fact.objects[0]) if fact.objects else "",
         "are": "are" if count > 1 else "is",
         "do": "do" if count > 1 else "does",

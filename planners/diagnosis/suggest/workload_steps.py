@@ -23,7 +23,7 @@ from ....models.lifecycle.startup import claim_keys
 from ..edits import on_pods
 from ..why.reasons.base import listed
 from .step import Step
-from .templates import NO_PARTITION, after_resuming, may_keep_revision
+from .templates import NO_PARTITION, after_resuming, is_paused, may_keep_revision
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterator
@@ -36,9 +36,9 @@ def rollout_steps(inputs: StepInputs) -> Iterator[Step]:
     """If the subject is a surge pod, yield the settings with which old pods leave before it is ready."""
     owners = inputs.owners
     item = owners.top(inputs.subject.infos[0].pod)
-    if not isinstance(item, Deployment | DaemonSet) or not (
-        is_built_in(item) and has_automatic_updates(item)
-    ):
+    if not (isinstance(item, Deployment | DaemonSet) and is_built_in(item)):
+        return
+    if not (has_automatic_updates(item) or is_paused(item)):
         return
     pods = active_pods(inputs.snapshot, item)
     current = {pod.key for pod in up_to_date_pods(owners, item.spec.template, pods)}
@@ -56,17 +56,19 @@ def old_pods_first(item: Deployment | DaemonSet, n_pods: int) -> Iterator[Step]:
         now = replicas if item.spec.strategy.type == "Recreate" else rollout_limits(item, replicas)[1]
         values = sorted({now + 1, now + 2, replicas})
         field, settings = "strategy", [{"maxUnavailable": n} for n in values if now < n <= replicas]
+    resumed, start = ({"paused": False}, "resume the rollout with ") if is_paused(item) else ({}, "")
     for level, setting in enumerate(settings, start=1):
+        limits = " and ".join(f"{name} {value}" for name, value in setting.items())
         yield Step(
             kind=step_costs.ROLLOUT,
             object=f"{item.kind} {item.key}",
-            text=f"{' and '.join(f'{k} {v}' for k, v in setting.items())}, so that old pods leave first",
+            text=f"{start}{limits}, so that old pods leave first",
             units=level,
             cost=level * step_costs.DEFAULT_COSTS[step_costs.ROLLOUT],
             series=step_costs.ROLLOUT,
             level=level,
             drawback=OUTAGE if setting["maxUnavailable"] >= replicas else None,
-            change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}}}),
+            change=Patch(f"{item.kind}/{item.key}", {"spec": {field: {"rollingUpdate": setting}, **resumed}}),
             via_controller=True,
         )
 

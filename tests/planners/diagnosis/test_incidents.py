@@ -188,6 +188,16 @@ def test_paused_template_is_edited_only_if_it_does_not_fit(cpu, edits):
     assert found.fix.manager.reason == "paused"
 
 
+def test_surge_pod_of_a_paused_deployment_gets_max_unavailable():
+    objects = stuck_rollout()
+    objects[1]["spec"]["paused"] = True
+    [found] = [each for each in suggestions(objects, "web-new") if each.steps[0].kind == "rollout"]
+    assert found.steps[0].text == "resume the rollout with maxUnavailable 1, so that old pods leave first"
+    assert found.fix.works
+    assert found.fix.manager.reason == "paused"
+    assert all(line.startswith("#") for line in found.kubectl)
+
+
 @pytest.mark.parametrize("names", [["web"], ["api", "web"]])
 def test_gang_names_each_of_its_paused_deployments(names):
     objects = [what_if.node("n1"), lifecycle.gang(2 * len(names))]

@@ -63,6 +63,16 @@ def test_device_shortage_names_the_class_the_amounts_and_the_holder():
     assert (holder.name, holder.amount) == ("default/first", 2)
 
 
+def test_merged_device_cause_keeps_the_requests_of_its_pods_apart():
+    counts = {"a": 1, "b": 1, "c": 3}
+    claims = [devices.claim(name, devices.request("r", count=count)) for name, count in counts.items()]
+    pods = [devices.pod_with_claims("pair", "a", "b"), devices.pod_with_claims("large", "c")]
+    card = devices.slice_on("a", devices.gpu("g"))
+    [cause] = causes(node("a"), devices.device_class(), card, *claims, *pods)
+    assert sorted(each.split()[0] for each in cause.fact.objects) == ["2", "3"]
+    assert cause.text.endswith(", or for ".join(cause.fact.objects))
+
+
 def test_port_that_every_node_holds_comes_before_a_shortage(monkeypatch):
     monkeypatch.setattr(conflicts, "_COUNTED_PODS", 0)
     proxy = pod("proxy").req(cpu="4").host_port(80).on("a")
