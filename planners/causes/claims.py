@@ -75,15 +75,10 @@ def shared_claims(cluster: Cluster, i: int, members: Sequence[int]) -> str:
 
 def unmet_constraint(state: State, i: int, nodes: Bools) -> Fact | None:
     """Return the constraints of a pod's claims, if one of some nodes has enough free devices without them."""
-    index, claims = device_index(state.cluster), state.claims
-    if index is None or claims is None:
+    specs = _unallocated_claims(state, i)
+    if state.claims is None or not (keys := [key for key, spec in specs.items() if spec.constraints]):
         return None
-    specs = {
-        each.key: index.spec(each.key) for each in index.claims_of(i) if each.key not in claims.allocations
-    }
-    if not (keys := [key for key, spec in specs.items() if spec.constraints]):
-        return None
-    if not (_unconstrained(state.cluster, tuple(specs)).verdicts(claims, nodes)[nodes] == FITS).any():
+    if not (_unconstrained(state.cluster, tuple(specs)).verdicts(state.claims, nodes)[nodes] == FITS).any():
         return None
     rules = (each for key in keys for each in specs[key].constraints)
     texts = (f"{'distinct' if each.distinct else 'match'}Attribute {each.attribute}" for each in rules)
@@ -103,12 +98,15 @@ def _unconstrained(cluster: Cluster, keys: tuple[str, ...]) -> AllocationCache:
     return AllocationCache(index.inventory, tuple(map(index.specs.of, devices)), DOCUMENTED_RULES)
 
 
-def _unallocated_requests(state: State, i: int) -> list[Request]:
+def _unallocated_claims(state: State, i: int) -> dict[str, ClaimSpec]:
     index, claims = device_index(state.cluster), state.claims
     if index is None or claims is None:
-        return []
-    specs = (index.spec(claim.key) for claim in index.claims_of(i) if claim.key not in claims.allocations)
-    return [request for spec in specs for request in spec.requests]
+        return {}
+    return {c.key: index.spec(c.key) for c in index.claims_of(i) if c.key not in claims.allocations}
+
+
+def _unallocated_requests(state: State, i: int) -> list[Request]:
+    return [request for spec in _unallocated_claims(state, i).values() for request in spec.requests]
 
 
 def requested_devices(state: State, i: int) -> str:

@@ -8,8 +8,6 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...framework.definitions import names
-from ...framework.planning.measures.group_preferences import fitting_copies
-from ...framework.plugins.node_resources_fit import resource_demand
 from ...framework.rules.composites import job_of, leaves_of
 from ...framework.rules.groups import group_of
 from ...models.kubernetes.requests import pod_requests
@@ -19,7 +17,7 @@ from ...models.lifecycle.owners import with_spec
 from ...models.pending import MAX_NAMES, Amount, CauseDetails, GangSize, Holder, NoPreemption, Rejection
 from .claims import device_facts, nearest_by_devices
 from .facts import fact
-from .gangs import StuckMember, stuck_member
+from .gangs import StuckMember, member_copies, stuck_member
 from .guards import Guards
 from .pod_filters import PodFilters, filters_of
 from .shortages import checked_requests
@@ -322,7 +320,7 @@ def _gang_size(state: State, i: int, nodes: Bools, group: Group | None) -> GangS
         max(leaf.quorum - sum(int(state.node_of[j] >= 0) for j in leaf.members), 0)
         for leaf in leaves_of(group)
     )
-    copies = np.minimum(fitting_copies(state, resource_demand(cluster, i)), len(group.members)) * nodes
+    copies = member_copies(state, i, group, nodes)
     sizes = {"": int(copies.sum())}
     for key in group.topology_keys:
         ids = cluster.domains(key).ids

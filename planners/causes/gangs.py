@@ -23,7 +23,7 @@ from .missing import missing_topology_label, unlabelled_nodes
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
     from ...framework.rules.groups import Group
     from ...framework.state.state import State
@@ -40,12 +40,17 @@ class StuckMember(NamedTuple):
     beside: PartialGang
 
 
+def member_copies(state: State, i: int, group: Group, nodes: Bools) -> Ints:
+    """Return by node how many members like pod i fit in the free capacity of some nodes."""
+    return np.minimum(fitting_copies(state, resource_demand(state.cluster, i)), len(group.members)) * nodes
+
+
 def group_cause(state: State, i: int, group: Group, eligible: Bools) -> RootCause:
     """Return the cause of a member that fits alone. A rule is named if the nodes have capacity without it."""
     cluster = state.cluster
     name = (job_of(cluster, i) or group).key
     keys = [key for each in (group, *ancestors_of(cluster, group)) for key in each.topology_keys]
-    copies = np.minimum(fitting_copies(state, resource_demand(cluster, i)), len(group.members)) * eligible
+    copies = member_copies(state, i, group, eligible)
     constraints = dict.fromkeys(keys, f"topology constraint of pod group {name}")
     if label := missing_topology_label(cluster, constraints, eligible):
         return RootCause("nodes", label)
@@ -97,7 +102,7 @@ def stuck_member(state: State, i: int, fitting: Bools, among: Bools | None) -> S
             domains[",".join(f"{key}={labels[key]}" for key in group.topology_keys)].append(n)
     running = [j for j in group.members if state.node_of[j] >= 0]
     hosts = set(state.node_of[running].tolist())
-    copies = np.minimum(fitting_copies(state, resource_demand(cluster, i)), len(group.members)) * fitting
+    copies = member_copies(state, i, group, fitting)
     allowed = (name for name, numbers in domains.items() if hosts.issubset(numbers))
     likeliest = sorted(allowed, key=lambda name: (-copies[domains[name]].sum(), -len(domains[name])))
     attempts = []

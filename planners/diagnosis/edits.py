@@ -64,6 +64,11 @@ def dropping(*unwanted: object, **match: object) -> Edit:
     return lambda items: tuple(i for i in items if not (_matches(i, match) if match else i in unwanted))
 
 
+def on_item(change: Edit, **match: object) -> Edit:
+    """Edit the items of a tuple that have the attribute values in `match`."""
+    return lambda items: tuple(change(item) if _matches(item, match) else item for item in items)
+
+
 def dropping_keys(*keys: str) -> Edit:
     """Remove keys from a mapping."""
     return lambda mapping: {key: value for key, value in mapping.items() if key not in keys}
@@ -83,11 +88,7 @@ def on_group(key: str, change: Edit) -> Edit:
     """Edit a group's spec, which belongs to a PodGroup, a CompositePodGroup or a template of a Workload."""
     # The key of a template's group starts with the Workload's key and the template's name.
     namespace, name, template, *_ = *key.split("/"), None
-    in_template = at(
-        "spec.pod_group_templates",
-        lambda items: tuple(change(t) if t.name == template else t for t in items),
-        key=f"{namespace}/{name}",
-    )
+    in_template = at("spec.pod_group_templates", on_item(change, name=template), key=f"{namespace}/{name}")
     return in_turn(
         at("pod_groups|composite_pod_groups", at("spec", change, key=key)), at("workloads", in_template)
     )

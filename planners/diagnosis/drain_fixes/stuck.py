@@ -64,10 +64,8 @@ def stuck_round(attempt: Attempt, deadline: Deadline) -> SolvedRound:
 
 def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal]:
     """Yield the changes that may place the first stranded pod and its replicas, best first."""
-    snapshot, pending = (
-        stuck.cluster.snapshot,
-        {pod.key for pod in stuck.cluster.snapshot.pods if not pod.spec.node_name},
-    )
+    snapshot = stuck.cluster.snapshot
+    pending = {pod.key for pod in snapshot.pods if not pod.spec.node_name}
     # If all pods fit once all are evicted, only the order strands some.
     keys = [each.pod for each in stuck.plan.unschedulable] or [
         each.pod for each in attempt.answer.in_name_order.stranded if each.pod in pending

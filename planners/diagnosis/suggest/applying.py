@@ -48,6 +48,7 @@ from .templates import (
     changed_requests,
     is_patched_in_place,
     is_paused,
+    new_priority_class,
     owner_of,
     submitted_patch,
     template_patch,
@@ -183,9 +184,9 @@ def _with_size(snapshot: Snapshot, field: SizeField) -> Snapshot:
 
 def _with_priority_class(snapshot: Snapshot, spec_patch: Mapping[str, Any]) -> Snapshot:
     """Add the class that the commands create for a priority that has none."""
-    if (value := spec_patch.get("priority")) is None or spec_patch.get("priorityClassName"):
+    if (name := new_priority_class(spec_patch)) is None:
         return snapshot
-    new = PriorityClass(metadata=ObjectMeta(name=f"priority-{value}"), value=value)
+    new = PriorityClass(metadata=ObjectMeta(name=name), value=spec_patch["priority"])
     return replace(snapshot, priority_classes=(*(c for c in snapshot.priority_classes if c != new), new))
 
 
@@ -217,9 +218,6 @@ def _with_moves(snapshot: Snapshot, moved: Sequence[Pod], closed: Collection[str
 
 def _workload_patch(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any], owner: Owner) -> Patch:
     patch = template_patch(snapshot, pod, submitted_patch(snapshot, pod, spec_patch), owner)
-    if "priority" in patch:
-        name = patch.get("priorityClassName") or f"priority-{patch['priority']}"
-        patch |= {"priorityClassName": name, "priority": None}
     if requests := dict(changed_requests(pod, spec_patch)):
         for field in CONTAINERS:
             patch[field] = owner.spec.to_manifest().get(field, [])

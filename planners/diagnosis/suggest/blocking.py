@@ -16,7 +16,7 @@ from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....solver.deadline import OutOfTime
 from ..why.core import NON_MONOTONE_KINDS, CoreSearch
 from ..why.counting import core_by_counting
-from ..why.domains import group_core_by_counting
+from ..why.domains import NODE_PROPERTY_KINDS, group_core_by_counting
 from ..why.placeable import Verdict, placeable
 from ..why.reasons import reasons_of
 
@@ -30,8 +30,6 @@ if TYPE_CHECKING:
 
 _PERMANENT: Final = ("schedulingGate", "schedulerName", "claim")
 """Kinds of rules that no step can relax."""
-_STATIC: Final = ("taint", "nodeSelector", "nodeAffinity", "unschedulable", "volumeReach")
-"""Kinds of rules that do not depend on other pods."""
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")
 """Kinds of rules that depend only on a node's labels, so uncordoning or copying a node cannot help.
 
@@ -113,7 +111,7 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
 
 def depends_on_other_pods(core: Sequence[Reason]) -> bool:
     """Whether moving pods may relax a core."""
-    return not core or any(reason.kind not in _STATIC and not _is_permanent(reason) for reason in core)
+    return not core or any(each.kind not in NODE_PROPERTY_KINDS and not _is_permanent(each) for each in core)
 
 
 def _adds_node_from_group(step: Step) -> bool:

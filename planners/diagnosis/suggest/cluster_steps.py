@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -31,17 +32,18 @@ from ....models.inputs.changes import (
     Patch,
     names_of_new_nodes,
 )
+from ....models.kubernetes.node import HOSTNAME
 from ....models.lifecycle.budget_status import with_disruptions_allowed
 from ....models.lifecycle.daemons import belongs_to_node
 from ....models.lifecycle.node_states import NO_NETWORK_PLUGIN, faults_of, is_down, node_roles, repaired
 from ...causes.scopes import required_terms
-from ..edits import at, set_to
+from ..edits import at, on_item, set_to
 from ..why.spread_counts import spread_counts
 from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....framework.index.cluster import Cluster
     from ....models.kubernetes.node import Node
@@ -49,28 +51,23 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from .step import StepInputs
 
-_HOST = "kubernetes.io/hostname"
-
 
 def cluster_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield the steps that change nodes, other pods, claims and PodDisruptionBudgets."""
-    deletions = list(_force_delete_steps(inputs))
+    deletions = _force_delete_steps(inputs)
     yield from _node_issue_steps(inputs, deletions)
-    yield from (step for _, step in deletions)
+    yield from chain.from_iterable(deletions.values())
     yield from _deallocate_steps(inputs)
     yield from _budget_steps(inputs)
     additions = list(_add_node_steps(inputs))
     yield from {step.series: step for step in (*additions, *_new_domain_steps(inputs, additions))}.values()
 
 
-def _node_issue_steps(inputs: StepInputs, deletions: Sequence[tuple[str, Step]]) -> Iterator[Step]:
+def _node_issue_steps(inputs: StepInputs, deletions: Mapping[str, list[Step]]) -> Iterator[Step]:
     # A node with an issue is tainted. Without the taint, it counts in spreads that honour taints, and
     # may lower their minimum.
     may_harm = changes_spread_counts(inputs, inputs.subject.cluster.pending, honours_taints)
     may_harm_subject = changes_spread_counts(inputs, pods_with_profile(inputs), honours_taints)
-    deletions_on = defaultdict(list)
-    for host, step in deletions:
-        deletions_on[host].append(step)
     for node in inputs.snapshot.nodes:
         if node.spec.unschedulable:
             yield Step(
@@ -83,47 +80,41 @@ def _node_issue_steps(inputs: StepInputs, deletions: Sequence[tuple[str, Step]])
                 may_harm_subject=may_harm_subject,
             )
         if (faults := faults_of(node)) and all(fault.remedy for fault in faults):
-            ending = deletions_on[node.name] if is_down(node) else []  # a kubelet that is back ends them
+            ending = deletions.get(node.name, []) if is_down(node) else []  # a kubelet that is back ends them
             yield Step(
                 kind=step_costs.REPAIR,
                 object=f"Node {node.name}",
                 text=f"repair it: it is {' and '.join(fault.text for fault in faults)}",
                 series=f"{step_costs.REPAIR} {node.name}",
-                lift=at("nodes", partial(_with_repaired, node.name)),
+                lift=at("nodes", on_item(repaired, name=node.name)),
                 consequences=tuple(step.change for step in ending if step.change),
                 may_harm=may_harm or any(step.may_harm for step in ending),
                 may_harm_subject=may_harm_subject or any(step.may_harm_subject for step in ending),
             )
 
 
-def _with_repaired(name: str, nodes: tuple[Node, ...]) -> tuple[Node, ...]:
-    return tuple(repaired(node) if node.name == name else node for node in nodes)
-
-
-def _force_delete_steps(inputs: StepInputs) -> Iterator[tuple[str, Step]]:
-    """Yield the node of each terminating pod, and a step that force-deletes the pod."""
+def _force_delete_steps(inputs: StepInputs) -> dict[str, list[Step]]:
+    """Return by node the steps that force-delete a terminating pod."""
     cluster = inputs.subject.cluster
     # PDBs are recounted without the pod, and may then allow fewer disruptions. The pod may also be the one
     # that satisfies a pending pod's required affinity.
     affects_pdbs = bool(inputs.snapshot.pod_disruption_budgets)
     may_harm = affects_pdbs or any(cluster.pods[i].terms.required_affinity for i in cluster.pending)
     may_harm_subject = affects_pdbs or any(info.terms.required_affinity for info in inputs.subject.infos)
-    for v in cluster.bound:
-        info = cluster.pods[v]
-        if info.terminating:
-            host = cluster.node_names[info.initial_node]
-            yield (
-                host,
-                Step(
-                    kind=step_costs.TERMINATING,
-                    object=f"Pod {info.key}",
-                    text=f"force-delete it from {host}: it is terminating",
-                    series=f"{step_costs.TERMINATING} {info.key}",
-                    change=DeletePod(f"pod/{info.key}"),
-                    may_harm=may_harm,
-                    may_harm_subject=may_harm_subject,
-                ),
-            )
+    by_node = defaultdict(list)
+    for info in (cluster.pods[v] for v in cluster.bound if cluster.pods[v].terminating):
+        host = cluster.node_names[info.initial_node]
+        step = Step(
+            kind=step_costs.TERMINATING,
+            object=f"Pod {info.key}",
+            text=f"force-delete it from {host}: it is terminating",
+            series=f"{step_costs.TERMINATING} {info.key}",
+            change=DeletePod(f"pod/{info.key}"),
+            may_harm=may_harm,
+            may_harm_subject=may_harm_subject,
+        )
+        by_node[host].append(step)
+    return by_node
 
 
 def _deallocate_steps(inputs: StepInputs) -> Iterator[Step]:
@@ -194,7 +185,7 @@ def _new_domain_steps(inputs: StepInputs, additions: Sequence[Step]) -> Iterator
             if not (usable := [(n, step) for n, step in copies if eligible[n]]):
                 continue
             n, step = max(usable, key=lambda copy: cluster.allocatable[:, copy[0]].tolist())
-            if key == _HOST:
+            if key == HOSTNAME:
                 yield replace(step, supplies=is_required)
                 continue
             # The pod's affinity may name the missing domain, and CSI drivers repeat it in their own labels.
@@ -202,7 +193,7 @@ def _new_domain_steps(inputs: StepInputs, additions: Sequence[Step]) -> Iterator
             named = (item.values for item in items if (item.key, item.operator) == (key, "In"))
             domain = min(set().union(*named).difference(cluster.domains(key).values), default="")
             old = cluster.nodes[n].metadata.labels
-            labels = {k: domain or "new-domain" for k in old if k != _HOST and old[k] == old[key]}
+            labels = {k: domain or "new-domain" for k in old if k != HOSTNAME and old[k] == old[key]}
             [name] = names_of_new_nodes(cluster.node_names[n], 1, cluster.node_index)
             yield replace(
                 step,
@@ -223,7 +214,7 @@ def _scarce_domains(cluster: Cluster, i: int) -> Iterator[tuple[str, bool]]:
         matching = (
             term.matches_existing_pod(each.namespace, each.labels) for each in cluster.pods if each.index != i
         )
-        if term.topology_key != _HOST and sum(matching) >= len(np.unique(ids[ids >= 0])):
+        if term.topology_key != HOSTNAME and sum(matching) >= len(np.unique(ids[ids >= 0])):
             yield term.topology_key, False
     for spread in (each for each in hard_constraints(cluster, i) if each.min_domains > 1):
         if len(spread_counts(cluster, i, spread.index)["domains"]) < spread.min_domains:
@@ -274,6 +265,6 @@ def _node_signature(node: Node) -> object:
     """Return the labels and allocatable resources of a node, without labels that only name it."""
     labels = node.metadata.labels.items()
     return (
-        frozenset((key, value) for key, value in labels if key != _HOST and value != node.name),
+        frozenset((key, value) for key, value in labels if key != HOSTNAME and value != node.name),
         frozenset(node.status.allocatable.items()),
     )

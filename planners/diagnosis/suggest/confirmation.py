@@ -20,13 +20,13 @@ from ....solver.deadline import OutOfTime
 from .applying import Applied, apply_fix, rolling_owners
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
+    from ....models.inputs.changes import ChangeSet
     from ....models.plan import Plan
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import SolvedRound
-    from .step import StepInputs
-    from .trial import StepTrial
+    from .step import Step, StepInputs
 
 TRY_ROUNDS: Final = 1.5
 """The time to apply and check one change, in greedy rounds. Listing the candidates takes about as long."""
@@ -45,17 +45,17 @@ class Confirmation:
     pods: frozenset[str]
     deadline: Deadline
 
-    def of(self, trial: StepTrial, inputs: StepInputs) -> Fix | None:
-        """Return the outcome of a trial's steps; None if they are invalid, or the time is too short."""
+    def of(self, steps: Sequence[Step], changes: ChangeSet, inputs: StepInputs) -> Fix | None:
+        """Return the outcome of some steps' changes; None if they are invalid, or the time is too short."""
         workloads = rolling_owners(inputs.owners, (info.pod for info in inputs.subject.infos))
-        may_extend = not any(step.kind == ROLLOUT and step.change for step in trial.steps)
+        may_extend = not any(step.kind == ROLLOUT and step.change for step in steps)
         with suppress(OutOfTime):
-            if not (trial.steps and self._has_time(TRY_ROUNDS)):
+            if not (steps and self._has_time(TRY_ROUNDS)):
                 return None
             with self.deadline.enforced():
-                applied = apply_fix(inputs.snapshot, trial.changes, workloads, may_extend=may_extend)
+                applied = apply_fix(inputs.snapshot, changes, workloads, may_extend=may_extend)
             if applied and self._has_time(1):
-                return self._judged(trial, inputs, applied)
+                return self._judged(steps, inputs, applied)
         return None
 
     def _has_time(self, rounds: float) -> bool:
@@ -64,7 +64,7 @@ class Confirmation:
             and rounds * self.greedy().plan.stats.wall_seconds < self.deadline.remaining
         )
 
-    def _judged(self, trial: StepTrial, inputs: StepInputs, applied: Applied) -> Fix:
+    def _judged(self, steps: Sequence[Step], inputs: StepInputs, applied: Applied) -> Fix:
         before, cluster = self.greedy().plan, self.greedy().cluster
         after = solve_greedy_round(applied.changed.snapshot, like=cluster).plan
         waited, waiting = ({each.pod for each in plan.unschedulable} for plan in (before, after))
@@ -75,10 +75,10 @@ class Confirmation:
         places = max(len(self.pods - waiting) - len(successors), 0)
         places = places if is_harmless and not applied.strands_pods else 0
         evicted = {each.pod for each in after.evictions} - {each.pod for each in before.evictions}
-        unknowns = dict.fromkeys(_UNMODELLED[s.kind] for s in trial.steps if s.kind in _UNMODELLED)
+        unknowns = dict.fromkeys(_UNMODELLED[s.kind] for s in steps if s.kind in _UNMODELLED)
         return Fix(
             subject=inputs.subject.name,
-            steps=inputs.on_workloads((*trial.steps, *applied.further)),
+            steps=inputs.on_workloads((*steps, *applied.further)),
             places=places,
             evicted=tuple(sorted(evicted)),
             violates=tuple(sorted({key for e in after.evictions if e.pod in evicted for key in e.violates})),

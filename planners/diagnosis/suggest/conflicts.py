@@ -27,7 +27,7 @@ from ...causes.facts import fact
 from ...causes.grouping import MAX_DETAILED
 from ...causes.summary import pending_causes
 from ...disruption.new_pods import with_pods_running
-from ..why.subjects import group_subject, pod_subject
+from ..why.subjects import unplaced_subject
 from .blocking import core_of
 
 if TYPE_CHECKING:
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import SolvedRound
-    from ..why.reasons import Reason, Subject
+    from ..why.reasons import Reason
 
 _COUNTED_PODS: Final = 2_000
 """The pods that counting may read for a finished plan. Each class reads all, so a larger round gets none."""
@@ -99,11 +99,14 @@ class Conflicts:
 
     def find(self, key: str, options: SolveOptions, deadline: Deadline, *, counting_only: bool) -> None:
         """Look for a pod's conflict before the plan, and else after it, as others have taken its place."""
-        core = core_of(
-            self._subject(self._solved.cluster, key), options, deadline, counting_only=counting_only
-        )
-        if not (core or deadline.expired) and (cluster := self._after_plan(key)):
-            core = core_of(self._subject(cluster, key), options, deadline, counting_only=counting_only)
+
+        def core_in(cluster: Cluster) -> Sequence[Reason]:
+            subject = unplaced_subject(cluster, cluster.pod_index[key], self._placed)
+            return core_of(subject, options, deadline, counting_only=counting_only)
+
+        core = core_in(self._solved.cluster)
+        if not (core or deadline.expired) and (after := self._after_plan(key)):
+            core = core_in(after)
         self._cores[key] = core
 
     def causes(self, *, divides_all: bool) -> list[PendingCause]:
@@ -123,13 +126,6 @@ class Conflicts:
             own = owner_key(info.pod) if is_daemon(info.pod) else info.cls_ignoring_claims
             classes[group.key if (group := job_of(cluster, info.index)) else own].append(key)
         return list(classes.values())
-
-    def _subject(self, cluster: Cluster, key: str) -> Subject:
-        """Return a pod, or its group if none of that is placed."""
-        group = job_of(cluster, i := cluster.pod_index[key])
-        if group and not any(cluster.pods[j].key in self._placed for j in group.members):
-            return group_subject(cluster, group)
-        return pod_subject(cluster, i)
 
     @cached_property
     def _settled(self) -> Snapshot | None:

@@ -21,12 +21,12 @@ from ....models.pending import Fix
 from ....solver.api import solve_greedy_round
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
+from .change_sets import change_set_of
 from .confirmation import TRY_ROUNDS, Confirmation
 from .conflicts import Conflicts
 from .extensions import candidates
 from .question import SMALL_NODES, SuggestQuestion, menu_of, subjects_of
 from .suggest_options import SuggestOptions
-from .trial import StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterable, Iterator, Sequence
@@ -102,7 +102,8 @@ def with_fixes(
             return tuple(causes), True
         else:
             changes = [
-                question.tried.get(each) or _untried(question, each)
+                question.tried.get(each)
+                or Fix(subject=subject.name, steps=question.inputs.on_workloads(each.steps), places=0)
                 for each in question.ranked()
                 if each.steps
             ]
@@ -132,10 +133,6 @@ def _after_terminations(greedy: SolvedRound) -> SolvedRound:
     returning = {pod.key for pod in filter(Owners(snapshot).replaces_after_termination, pods)}
     after = without_pods(snapshot, {pod.key for pod in pods} - returning, returning)
     return solve_greedy_round(after, like=cluster)
-
-
-def _untried(question: SuggestQuestion, trial: StepTrial) -> Fix:
-    return Fix(subject=question.subject.name, steps=question.inputs.on_workloads(trial.steps), places=0)
 
 
 def _worth_checking(changes: Iterable[Fix], fixes: Sequence[Fix]) -> Fix | None:
@@ -169,11 +166,15 @@ def with_replicas(greedy: SolvedRound, keys: Sequence[str]) -> Subject:
     return replace(subject, pods=tuple(islice(replicas, _MAX_REPLICAS)))
 
 
-def _likeliest(runner: TrialRunner, before: SolvedRound, cause: PendingCause) -> Iterator[StepTrial]:
-    """Yield the best changes of the nodes that the cause names or of the subject itself, then the others."""
-    stuck = _overdue(cause)
-    deletions = tuple(step for step in runner.menu.steps if step.kind == TERMINATING and step.object in stuck)
-    sets = [deletions] if deletions else candidates(runner.inputs, runner.menu, before)
+def _placing(question: SuggestQuestion, cause: PendingCause, confirmation: Confirmation) -> Iterator[Fix]:
+    """Yield those of a few likely changes after which kube-scheduler places more pods.
+
+    Changes of the nodes that the cause names, or of the subject itself, are tried first.
+    """
+    inputs, stuck = question.inputs, _overdue(cause)
+    menu = menu_of(inputs)
+    deletions = tuple(step for step in menu.steps if step.kind == TERMINATING and step.object in stuck)
+    sets = [deletions] if deletions else candidates(inputs, menu, question.before)
     issues = (each for each in (cause.fact.tree() if cause.fact else ()) if each.rule == "node-issue")
     named = {f"Node {each.objects[0]}" for each in issues}
 
@@ -181,13 +182,6 @@ def _likeliest(runner: TrialRunner, before: SolvedRound, cause: PendingCause) ->
         return not (steps[0].subject_only or (steps[0].object in named and steps[0].kind != ADD_NODE))
 
     for steps in sorted(sets, key=is_guess)[:_MAX_TRIES]:
-        yield StepTrial(steps, TrialOutcome.OPEN, frozenset(), runner.change_set(steps))
-
-
-def _placing(question: SuggestQuestion, cause: PendingCause, confirmation: Confirmation) -> Iterator[Fix]:
-    """Yield those of the `_likeliest` changes after which kube-scheduler places more pods."""
-    inputs, deadline = question.inputs, confirmation.deadline
-    runner = TrialRunner(inputs, menu_of(inputs), question.solve_options, apply_changes, deadline, deadline)
-    for trial in _likeliest(runner, question.before, cause):
-        if (tried := confirmation.of(trial, inputs)) and (tried.places or tried.stalls):
+        tried = confirmation.of(steps, change_set_of(inputs.snapshot, steps, "trial"), inputs)
+        if tried and (tried.places or tried.stalls):
             yield tried

@@ -40,6 +40,7 @@ from .templates import (
     is_patched_in_place,
     is_paused,
     may_keep_revision,
+    new_priority_class,
     owner_of,
     submitted_patch,
     template_patch,
@@ -367,21 +368,17 @@ def _pod_lines(
         spec_patch = {}  # the paused template has the change already
     # Containers are changed by `kubectl set resources`, and all other fields by `patch`.
     patch = submitted_patch(snapshot, pod, spec_patch)
-    if "priority" in patch:
-        if not patch.get("priorityClassName"):
-            patch["priorityClassName"] = f"priority-{patch['priority']}"
-            yield f"kubectl create priorityclass {patch['priorityClassName']} --value={patch['priority']}"
-        # Admission derives these from the class, and rejects other values.
-        patch |= {"priority": None, "preemptionPolicy": None}
+    if name := new_priority_class(spec_patch):
+        yield f"kubectl create priorityclass {name} --value={spec_patch['priority']}"
+    amounts = dict(changed_requests(pod, spec_patch))
     requests = [
-        f"-c {_name(container)} --requests=" + quote(",".join(map("=".join, amounts.items())))
-        for container, amounts in changed_requests(pod, spec_patch)
+        f"-c {_name(container)} --requests=" + quote(",".join(map("=".join, each.items())))
+        for container, each in amounts.items()
     ]
     controller = pod.metadata.controller  # a reference, whose object need not be in the input
     owner = owner_of(snapshot, pod)
     # The template lacks what admission added to the pod, so its lists get only the items that change.
     of_template = template_patch(snapshot, pod, patch, owner) if owner else patch
-    amounts = dict(changed_requests(pod, spec_patch))
     if manager:
         yield from _manual_lines(snapshot, pod, _manager_name(manager), of_template, amounts)
         if owner and is_paused(owner.workload):

@@ -40,7 +40,7 @@ from ...interruption import Interruption
 from ...node_conditions import target_conditions
 from ...unchecked_proofs import note_unchecked
 from ..why.placeable import options_for_step
-from ..why.subjects import cause_of, find_subject, group_subject, pod_subject
+from ..why.subjects import cause_of, find_subject, group_subject, unplaced_group, unplaced_subject
 from .blocking import core_of, steps_affecting
 from .change_sets import changed_fields
 from .cluster_steps import cluster_steps
@@ -216,22 +216,14 @@ def subjects_of(
                 subject = members if members.keys.isdisjoint(placed) else subject
             yield subject, ()
         return
-    equivalent_pods: dict[object, list[str]] = {}
-    for unscheduled in before.plan.unschedulable:
-        i = cluster.pod_index[unscheduled.pod]
-        group = job_of(cluster, i)
-        # A group of which no member is placed is one subject. Other pods are merged by class.
-        is_group_unplaced = group is not None and placed.keys().isdisjoint(
-            cluster.pods[j].key for j in group.members
-        )
-        key = ("group", group.key) if is_group_unplaced and group else cluster.pods[i].cls
-        equivalent_pods.setdefault(key, []).append(unscheduled.pod)
-    for group_or_class, pods in equivalent_pods.items():
-        group = job_of(cluster, cluster.pod_index[pods[0]])
-        if isinstance(group_or_class, tuple) and group is not None:
-            yield group_subject(cluster, group), ()
-        else:
-            yield pod_subject(cluster, cluster.pod_index[pods[0]]), tuple(pods[1:])
+    # A group of which no member is placed is one subject. Other pods are merged by class.
+    equivalent_pods: dict[object, list[int]] = {}
+    for i in (cluster.pod_index[each.pod] for each in before.plan.unschedulable):
+        group = unplaced_group(cluster, i, placed)
+        equivalent_pods.setdefault(group.key if group else cluster.pods[i].cls, []).append(i)
+    for first, *others in equivalent_pods.values():
+        subject = unplaced_subject(cluster, first, placed)
+        yield subject, () if subject.whole else tuple(cluster.pods[i].key for i in others)
 
 
 def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
@@ -332,7 +324,7 @@ class SuggestQuestion:
 
     def _stalls(self, runner: TrialRunner, trial: StepTrial) -> bool:
         """Confirm a helpful trial, and return whether a rollout stalls after it."""
-        if self.confirmation and (tried := self.confirmation.of(trial, runner.inputs)):
+        if self.confirmation and (tried := self.confirmation.of(trial.steps, trial.changes, runner.inputs)):
             self.tried[trial] = tried
             return bool(tried.stalls)
         return False

@@ -117,9 +117,18 @@ def without_imposed_terms(spec: Mapping[str, Any], imposed: Iterable[ImposedRule
     return {**spec, "affinity": spec["affinity"] | {"nodeAffinity": nodes}}
 
 
+def new_priority_class(spec_patch: Mapping[str, Any]) -> str | None:
+    """Name the class that the commands create, if a patch sets a priority that has none."""
+    needs_class = spec_patch.get("priority") is not None and not spec_patch.get("priorityClassName")
+    return f"priority-{spec_patch['priority']}" if needs_class else None
+
+
 def submitted_patch(snapshot: Snapshot, pod: Pod, spec_patch: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a patch of a pod's spec without its containers, and without the terms that others add."""
+    """Return a patch of a pod's spec without its containers, and without the values that others add."""
     patch = {name: value for name, value in spec_patch.items() if name not in CONTAINERS}
+    if "priority" in patch:  # admission derives it and the policy from the class, and rejects other values
+        name = new_priority_class(patch) or patch.get("priorityClassName")
+        patch |= {"priorityClassName": name, "priority": None, "preemptionPolicy": None}
     return without_imposed_terms(without_derived_terms(patch), snapshot.imposed_rules.get(pod.key, ()))
 
 

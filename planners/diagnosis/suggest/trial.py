@@ -31,7 +31,7 @@ from ....solver.deadline import Deadline, OutOfTime
 from ...comparison.rollouts import with_rollouts
 from ...comparison.what_if import with_daemons_and_budgets
 from ...unchecked_proofs import note_unchecked
-from ..why.placeable import Verdict, placeable
+from ..why.placeable import Verdict, options_for_step, placeable
 from .change_sets import change_set_of, changed_fields
 from .step import StepInputs, levels_of
 
@@ -47,9 +47,6 @@ if TYPE_CHECKING:
     from .step import Menu, Step
 
     ApplyChanges = Callable[[Snapshot, ChangeSet], ChangedCluster]
-
-_MIN_SECONDS = 0.2
-"""The minimum time limit of a query; most queries finish at once."""
 
 
 class TrialOutcome(Enum):
@@ -300,9 +297,6 @@ class TrialRunner:
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
         return with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
 
-    def _options_for_remaining_time(self) -> SolveOptions:
-        return replace(self._options, time_limit=max(self.seconds_left(), _MIN_SECONDS))
-
     def _feasibility_in(self, changed: Snapshot, running: frozenset[str]) -> Feasibility:
         """Return whether any plan places the subject without evicting a pod of `running`."""
         if self.cutoff.expired:
@@ -310,7 +304,9 @@ class TrialRunner:
         self.rounds += 1
         running = running.intersection(pod.key for pod in changed.pods)
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
-        answer = placeable(snapshot, self._options_for_remaining_time(), self.inputs.subject.cluster)
+        answer = placeable(
+            snapshot, options_for_step(self._options, self.deadline), self.inputs.subject.cluster
+        )
         match answer.verdict:
             case Verdict.YES:
                 return Feasibility.FEASIBLE
@@ -325,7 +321,7 @@ class TrialRunner:
         self.rounds += 1
         if is_greedy:
             return solve_greedy_round(changed, like=self.inputs.subject.cluster).plan
-        plan = solve_round(changed, self._options_for_remaining_time()).plan
+        plan = solve_round(changed, options_for_step(self._options, self.deadline)).plan
         if plan.stats.interrupted:
             raise KeyboardInterrupt
         note_unchecked(plan)

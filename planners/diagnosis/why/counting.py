@@ -19,7 +19,6 @@ import numpy as np
 
 from ....framework.definitions import names
 from ....framework.dra.extended import device_backed_resources
-from ....framework.index.affinity import parse_term
 from ....framework.index.ports import ANY_ADDRESS, HostPort, conflict
 from ....framework.index.shortfalls import format_amount
 from ....framework.rules.budgets import budgets, charged_budgets
@@ -237,8 +236,7 @@ def _rejected_nodes(cluster: Cluster, accepts: Callable[[Mapping[str, str], str]
 
 
 def _affinity(subject: Subject, reason: Reason) -> Bools | None:
-    affinity = subject.infos[0].pod.spec.affinity
-    required = affinity.node_affinity.required if affinity and affinity.node_affinity else None
+    required = subject.infos[0].pod.spec.required_node_affinity
     if required is None:
         return None
     if "key" not in reason.facts:  # the reason is the whole affinity, not one requirement
@@ -267,16 +265,12 @@ def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -
     info = subject.infos[0]
     mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
     keys = frozenset(reason.facts["pods"])
-    for v in fixed.pods:
-        other = cluster.pods[v].pod
-        if other.key not in keys or not other.spec.affinity or not other.spec.affinity.pod_anti_affinity:
-            continue
-        for spec_term in other.spec.affinity.pod_anti_affinity.required:
-            term = parse_term(spec_term, other.namespace, cluster.namespaces)
-            if spec_term.topology_key == reason.facts["topologyKey"] and term.matches_incoming_pod(
+    for other in (cluster.pods[v] for v in fixed.pods if cluster.pods[v].key in keys):
+        for term in other.terms.required_anti_affinity:
+            if term.topology_key == reason.facts["topologyKey"] and term.matches_incoming_pod(
                 info.namespace, info.labels, cluster.namespaces
             ):
-                ids = cluster.domains(spec_term.topology_key).ids
-                domain = ids[cluster.pods[v].initial_node]
+                ids = cluster.domains(term.topology_key).ids
+                domain = ids[other.initial_node]
                 mask |= (ids == domain) & (domain >= 0)
     return mask

@@ -50,7 +50,7 @@ def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
     needed, frontier = set(target_pods), set(target_pods)
     while frontier and len(needed) < len(cluster.pending):
         dependencies: set[int] = set()
-        for i in {graph.class_of[j]: j for j in frontier}.values():  # one pod of each class
+        for i in {cluster.pods[j].cls: j for j in frontier}.values():  # one pod of each class
             dependencies |= graph.of(i)
         frontier = set(with_group_members(cluster, dependencies)) - needed
         needed |= frontier
@@ -60,7 +60,7 @@ def enabling_pods(cluster: Cluster, targets: Iterable[int]) -> list[int]:
 def pods_selected_by_rules(cluster: Cluster, pods: Iterable[int], others: Iterable[int]) -> list[int]:
     """Return those of `others` that an affinity term or a spread constraint of one of `pods` selects."""
     graph = _PodDependencies(cluster)
-    one_of_each_class = {graph.class_of[i]: i for i in pods}.values()
+    one_of_each_class = {cluster.pods[i].cls: i for i in pods}.values()
     selected = {j for i in one_of_each_class for j in graph.selected_by_rules(i)}
     return [j for j in others if j in selected]
 
@@ -71,7 +71,6 @@ class _PodDependencies:
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._pods = cluster.pods
-        self.class_of = {i: self._pods[i].cls for i in cluster.pending}
         self._by_class: dict[int, frozenset[int]] = {}
         self._preemptors = [i for i in cluster.pending if self._pods[i].preempts]
         # Pods of one label class have the same namespace, and labels that no selector distinguishes.
@@ -84,7 +83,7 @@ class _PodDependencies:
         custom_filters = (name for name in self._cluster.profile(i).rejectors if name not in BUILT_IN)
         if any(not issubclass(FACTORIES[name], StaticFilter) for name in custom_filters):
             return frozenset(self._cluster.pending)
-        cls = self.class_of[i]
+        cls = self._pods[i].cls
         if cls not in self._by_class:
             self._by_class[cls] = frozenset(
                 (*self.selected_by_rules(i), *self._sharing(i), *self._evicting(i))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ....framework.rules.composites import Composite, composites
+from ....framework.rules.composites import Composite, composites, job_of, leaves_of
 from ....framework.rules.groups import group_of, groups
 from ....framework.runs.explain import find_pod
 from ....framework.runs.pod_names import full_name
@@ -14,7 +14,7 @@ from ...causes.root_cause import root_cause
 from .reasons import Subject
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Container
 
     from ....framework.index.cluster import Cluster
     from ....framework.rules.groups import Group
@@ -40,7 +40,7 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
         if name in (item.key, item.name)
     ]
     if name not in pod_names and not matching_groups and len(trees) == 1:
-        return _composite_subject(cluster, trees[0])
+        return group_subject(cluster, trees[0])
     if name in pod_names or not matching_groups:
         return pod_subject(cluster, find_pod(cluster, name))
     if len(matching_groups) > 1:
@@ -71,23 +71,23 @@ def group_subject(cluster: Cluster, group: Group) -> Subject:
     KubestowError
         If it has none.
     """
-    if isinstance(group, Composite):
-        return _composite_subject(cluster, group)
-    pending = _pending_members(cluster, f"PodGroup {group.key}", group.members)
-    return Subject(cluster, f"PodGroup {group.key}", pending, group, whole=True)
-
-
-def _composite_subject(cluster: Cluster, tree: Composite) -> Subject:
-    """Return all pending pods below a CompositePodGroup."""
-    leaves = tuple(tree.leaves())
-    name = f"CompositePodGroup {tree.key}"
-    pending = _pending_members(cluster, name, [i for group in leaves for i in group.members])
-    return Subject(cluster, name, pending, whole=True, leaves=leaves)
-
-
-def _pending_members(cluster: Cluster, name: str, members: Iterable[int]) -> tuple[int, ...]:
-    pods = cluster.pods
-    pending = tuple(i for i in members if pods[i].initial_node < 0 and not pods[i].terminating)
-    if not pending:
+    is_tree, leaves, pods = isinstance(group, Composite), tuple(leaves_of(group)), cluster.pods
+    name = f"{'CompositePodGroup' if is_tree else 'PodGroup'} {group.key}"
+    members = (i for leaf in leaves for i in leaf.members)
+    if not (pending := tuple(i for i in members if pods[i].initial_node < 0 and not pods[i].terminating)):
         raise KubestowError(f"{cluster.snapshot.name}: {name} has no pending pods")
-    return pending
+    if is_tree:
+        return Subject(cluster, name, pending, whole=True, leaves=leaves)
+    return Subject(cluster, name, pending, group, whole=True)
+
+
+def unplaced_group(cluster: Cluster, i: int, placed: Container[str]) -> Group | None:
+    """Return the group of pod i, if none of its members is among the `placed` pods."""
+    group = job_of(cluster, i)
+    return None if group and any(cluster.pods[j].key in placed for j in group.members) else group
+
+
+def unplaced_subject(cluster: Cluster, i: int, placed: Container[str]) -> Subject:
+    """Return the `unplaced_group` of pod i, or else the pod."""
+    group = unplaced_group(cluster, i, placed)
+    return group_subject(cluster, group) if group else pod_subject(cluster, i)

@@ -21,7 +21,6 @@ from .base import Lift, Reason, is_filtered_by
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from .....framework.index.podinfo import PodInfo
     from .....models.kubernetes.pod import Pod, PodResourceClaimStatus
     from .....models.kubernetes.resource_api import (
         DeviceClaim,
@@ -48,7 +47,14 @@ def reasons(subject: Subject) -> Iterator[Reason]:
         try:
             used_claims.update((claim.key, claims[claim.key]) for claim in pod_claims.of(info.pod))
         except UnusableClaimError as problem:
-            yield from _unusable_claim_reasons(subject, info, str(problem))
+            yield Reason(
+                kind="claim",
+                object=f"Pod {info.key}",
+                field="spec.resourceClaims",
+                text=str(problem),
+                source=str(problem),
+                lift=on_specs({info.key}, "resource_claims", set_to(())),
+            )
     tainted = _has_taints(cluster.snapshot)
     for claim in used_claims.values():
         if claim.status.allocation is None:
@@ -61,17 +67,6 @@ def reasons(subject: Subject) -> Iterator[Reason]:
                 text=f"claim {claim.key} is allocated devices on specific nodes",
                 lift=_on_claim(claim.key, "status.allocation.node_selector", set_to(None)),
             )
-
-
-def _unusable_claim_reasons(subject: Subject, info: PodInfo, problem: str) -> Iterator[Reason]:
-    yield Reason(
-        kind="claim",
-        object=f"Pod {info.key}",
-        field="spec.resourceClaims",
-        text=problem,
-        source=problem,
-        lift=on_specs({info.key}, "resource_claims", set_to(())),
-    )
 
 
 def _has_taints(snapshot: Snapshot) -> bool:

@@ -71,8 +71,7 @@ def _affinity_comes_from(subject: Subject, flavors: list[ResourceFlavor]) -> boo
     """
     label_keys = {key for flavor in flavors for key in flavor.spec.node_labels}
     has_topology = any(flavor.spec.topology_name for flavor in flavors)
-    affinities = (info.pod.spec.affinity for info in subject.representatives)
-    selectors = (item.node_affinity.required for item in affinities if item and item.node_affinity)
+    selectors = (info.pod.spec.required_node_affinity for info in subject.representatives)
     return all(
         requirement.key in label_keys or (has_topology and requirement.operator == "Exists")
         for selector in filter(None, selectors)

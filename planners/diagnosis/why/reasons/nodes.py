@@ -26,7 +26,6 @@ if TYPE_CHECKING:
 
     from .....framework.index.podinfo import PodInfo
     from .....models.kubernetes.label_selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-    from .....models.kubernetes.pod import PodSpec
 from .base import Subject
 
 UNSCHEDULABLE = "node.kubernetes.io/unschedulable"
@@ -122,7 +121,7 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             lift=on_specs(subject.keys_of_class(info), "node_selector", dropping_keys(key)),
             facts={"key": key, "value": value},
         )
-    required = _required(spec)
+    required = spec.required_node_affinity
     if required is None:
         return
     path = "spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution"
@@ -155,11 +154,6 @@ def _selectors(subject: Subject, info: PodInfo) -> Iterator[Reason]:
                 "ofFields": field_name == "matchFields",
             },
         )
-
-
-def _required(spec: PodSpec) -> NodeSelector | None:
-    affinity = spec.affinity.node_affinity if spec.affinity else None
-    return affinity.required if affinity else None
 
 
 def _describe(item: NodeSelectorRequirement) -> str:

@@ -21,11 +21,10 @@ from .base import Reason
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from typing import Any
 
+    from .....framework.index.group_names import GroupName
     from .....framework.index.podinfo import PodInfo
     from .....framework.rules.groups import Group
-    from .....models.kubernetes.scheduling import GroupSpec
     from .....models.snapshot import Snapshot
     from .base import Subject
 
@@ -84,8 +83,7 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
     assert reference is not None
     members = frozenset(cluster.pods[i].key for i in group.members)
     owner = f"PodGroup {group.key}"
-    spec = _spec_of(cluster.snapshot, group.key, reference)
-    if spec is None:
+    if not _is_defined(cluster.snapshot, reference):
         yield Reason(
             kind="podGroup",
             object=owner,
@@ -170,17 +168,10 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
                 )
 
 
-def _spec_of(snapshot: Snapshot, key: str, reference: Any) -> GroupSpec | None:
-    """Return the spec of the PodGroup, or of the Workload's template, that a pod's group reference names."""
-    if reference.workload:
-        return next(
-            (
-                template
-                for item in snapshot.workloads
-                if (item.namespace, item.name) == (reference.namespace, reference.workload)
-                for template in item.spec.pod_group_templates
-                if template.name == reference.group
-            ),
-            None,
-        )
-    return next((item.spec for item in snapshot.pod_groups if item.key == key), None)
+def _is_defined(snapshot: Snapshot, reference: GroupName) -> bool:
+    """Whether the input has the PodGroup, or the Workload's template, that a pod's group reference names."""
+    if not reference.workload:
+        return any(item.key == reference.key for item in snapshot.pod_groups)
+    key = f"{reference.namespace}/{reference.workload}"
+    workloads = (item for item in snapshot.workloads if item.key == key)
+    return any(each.name == reference.group for item in workloads for each in item.spec.pod_group_templates)
