@@ -43,7 +43,9 @@ if TYPE_CHECKING:
 _MAX_CAUSES: Final = 10
 _MAX_REPLICAS: Final = 100
 _SEARCH_ROUNDS: Final = 24
-"""In a large cluster, a cause is searched only if its share of the time is this many greedy rounds."""
+"""In a large round, a cause is searched only if its share of the time is this many greedy rounds."""
+_FEW_PENDING: Final = 30
+"""With more pending pods, a round is large for the fixes, since each trial schedules all of them again."""
 _COUNTING_ROUNDS: Final = 3
 """Counting a conflict needs the time of this many."""
 _CHECK_ROUNDS: Final = 4
@@ -63,14 +65,14 @@ def with_fixes(
     """Return the causes, the largest with their fixes as time allows, and whether Ctrl-C ended the search."""
     conflicts = Conflicts(greedy, causes)
     options = replace(options, limits=EvictionLimits(), prefer="none")  # the snapshot has the limits
-    round_seconds = greedy.plan.stats.wall_seconds
+    round_seconds, is_large = greedy.plan.stats.wall_seconds, greedy.cluster.n_nodes > SMALL_NODES
     cutoff = deadline.reserving(_CHECK_ROUNDS * round_seconds)
     end = cutoff.fraction(_CONFLICT_SHARE)
     with Interruption() as interruption:
         for key in conflicts.pods():
             if end.expired or end.remaining <= _COUNTING_ROUNDS * round_seconds:
                 break
-            counts = _is_hurried(greedy, end.remaining)
+            counts = is_large and end.remaining < _SEARCH_ROUNDS * round_seconds
             conflicts.find(key, options_for_step(options, end), end, counting_only=counts)
     causes = conflicts.causes(divides_all=True)
     if interruption.occurred:
@@ -83,6 +85,7 @@ def with_fixes(
     if positions and deadline.remaining > 3 * TRY_ROUNDS * round_seconds:
         greedy = _after_terminations(greedy)
     snapshot, placed = greedy.cluster.snapshot, greedy.plan.placed()
+    is_large |= len(greedy.cluster.pending) > _FEW_PENDING
     for examined, k in enumerate(positions):
         if deadline.remaining <= 2 * TRY_ROUNDS * round_seconds:
             break
@@ -96,7 +99,7 @@ def with_fixes(
             snapshot, greedy, subject, (), wanted, options, apply_changes, cutoff, confirmation
         )
         seconds = cutoff.remaining / (len(positions) - examined)
-        if _is_hurried(greedy, seconds) or _overdue(cause):
+        if (is_large and seconds < _SEARCH_ROUNDS * round_seconds) or _overdue(cause):
             changes = list(islice(_placing(question, cause, confirmation), 1))
         elif question.run(max(seconds, 2 * _CHECK_ROUNDS * round_seconds), watch):
             return tuple(causes), True
@@ -112,10 +115,6 @@ def with_fixes(
         update = {"fixes": fixes if is_answered else None, "unconfirmed": _worth_checking(changes, fixes)}
         causes[k] = cause.model_copy(update=update)
     return tuple(causes), False
-
-
-def _is_hurried(greedy: SolvedRound, seconds: float) -> bool:
-    return greedy.cluster.n_nodes > SMALL_NODES and seconds < _SEARCH_ROUNDS * greedy.plan.stats.wall_seconds
 
 
 def _after_terminations(greedy: SolvedRound) -> SolvedRound:
