@@ -77,7 +77,7 @@ def core_of(
     if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()
     try:
-        core = CoreSearch(snapshot, reasons, options, cluster, cutoff).find_core(start=None)
+        core = CoreSearch(snapshot, reasons, options, cluster, cutoff, shows_witnesses=False).run(reasons)
     except OutOfTime:
         return ()
     return core.reasons if core.proven else ()

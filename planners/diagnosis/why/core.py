@@ -67,29 +67,27 @@ class Core:
     n_rounds: int
 
 
+@dataclass(eq=False)
 class CoreSearch:
     """Minimises cores of one round, and caches whether the pods can be placed under each set of reasons.
 
     No plan places the pods in `Snapshot.asked`. `reasons` has all reasons, in the order in which they are
     dropped, and `like` is the index of the round. A query that starts after `cutoff` raises `OutOfTime`.
+    Without `shows_witnesses`, each witness has the reasons outside the core lifted too, which saves queries.
     """
 
-    def __init__(
-        self,
-        snapshot: Snapshot,
-        reasons: Sequence[Reason],
-        options: SolveOptions,
-        like: Cluster | None,
-        cutoff: Deadline = NEVER,
-    ) -> None:
-        self._cutoff = cutoff
-        self._like = like
-        self._snapshot = snapshot
-        self.reasons = tuple(reasons)
-        self._options, self._deadline = options, Deadline.after(options.time_limit)
+    snapshot: Snapshot
+    reasons: Sequence[Reason]
+    options: SolveOptions
+    like: Cluster | None
+    cutoff: Deadline = NEVER
+    shows_witnesses: bool = True
+
+    def __post_init__(self) -> None:
+        self._deadline = Deadline.after(self.options.time_limit)
         self._answers: dict[frozenset[int], Placeability] = {}  # by the `id` of each reason that applies
         # Whether lifting a rule never makes a pod less placeable.
-        self.monotone = not any(reason.kind in NON_MONOTONE_KINDS for reason in reasons)
+        self.monotone = not any(reason.kind in NON_MONOTONE_KINDS for reason in self.reasons)
 
     @property
     def in_time(self) -> bool:
@@ -128,17 +126,11 @@ class CoreSearch:
         """Return the witness of a reason, or None if the `remaining` reasons are a core without it."""
         # Prefer a witness with only this reason lifted. If the search is monotone, the pod is then placeable
         # under the fewer `remaining` reasons too, so the second query is not needed.
-        without_this = self.query([item for item in self.reasons if item is not reason])
-        if without_this.verdict is Verdict.YES and self.monotone:
-            return Witness(without_this, only_this_lifted=True)
-        answer = self.query(remaining)
-        if answer.verdict is Verdict.NO:
+        others = [item for item in self.reasons if item is not reason]
+        is_enough = self.shows_witnesses and self.query(others).places
+        if not (is_enough and self.monotone) and self.query(remaining).verdict is Verdict.NO:
             return None
-        return (
-            Witness(without_this, only_this_lifted=True)
-            if without_this.verdict is Verdict.YES
-            else Witness(answer, only_this_lifted=False)
-        )
+        return Witness(self.query(others if is_enough else remaining), only_this_lifted=is_enough)
 
     def _halve(self, active: list[Reason]) -> list[Reason]:
         """Drop reasons in blocks of decreasing size, as long as a core remains.
@@ -161,11 +153,11 @@ class CoreSearch:
         """Decide whether the pods can be placed while only these reasons apply."""
         active_ids = frozenset(map(id, active))
         if active_ids not in self._answers:
-            if self._cutoff is not NEVER and self._cutoff.expired:
+            if self.cutoff is not NEVER and self.cutoff.expired:
                 raise OutOfTime
             inactive = [reason for reason in self.reasons if id(reason) not in active_ids]
-            options = options_for_step(self._options, self._deadline)
-            self._answers[active_ids] = placeable(lifted(self._snapshot, inactive), options, self._like)
+            options = options_for_step(self.options, self._deadline)
+            self._answers[active_ids] = placeable(lifted(self.snapshot, inactive), options, self.like)
         return self._answers[active_ids]
 
 
