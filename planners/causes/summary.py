@@ -13,7 +13,7 @@ from ...framework.rules.rights import is_held
 from ...models.conditions import gap_conditions, relevant_conditions
 from ...models.lifecycle.startup import Startup, has_not_started
 from ...models.pending import PendingCause, PendingSummary, StartingPods, Victim
-from ...models.tiers import kind_of
+from ...models.tiers import kind_of, level_tier
 from ...solver.api import solve_greedy_round, solve_round
 from ...solver.deadline import Deadline, OutOfTime
 from ...solver.options import SolveOptions
@@ -43,15 +43,20 @@ if TYPE_CHECKING:
     from ...solver.plans.outcome import SolvedRound
 
     WithFixes = Callable[
-        [SolvedRound, Sequence[PendingCause], SolveOptions, Deadline, ProgressListener],
+        [SolvedRound, Sequence[PendingCause], SolveOptions, Deadline, Deadline, ProgressListener],
         tuple[tuple[PendingCause, ...], bool],
     ]
 
 # The kinds of causes that no other scheduling order can remove.
 _ORDER_INDEPENDENT: Final = ("held", "rejected", "size")
 _ORDER_CAUSE: Final = RootCause("order", fact("order"))
+SMALL_NODES: Final = 30
+"""Up to this many nodes, a cluster is small: its summary comes early, and trials solve the whole round."""
+_FEW_PODS: Final = 50
+_CROWDED_SHARE: Final = 0.2
+"""The share of the time for the searches in a small cluster with more pods, where they rarely finish."""
 _ORDER_SHARE: Final = 0.5
-"""The share of the time after greedy for the search for a better order. Fixes get the rest."""
+"""The share of the searches' time for a better order. Fixes get the rest."""
 _POD_SECONDS: Final = 5.0
 """The time for that search if one pod is explained."""
 _MIN_ROUNDS: Final = 4
@@ -188,9 +193,14 @@ def pending_summary(
     complete = all(cause.kind in _ORDER_INDEPENDENT for cause in causes)
     interrupted = plan.stats.interrupted
     with timetable.charging(SEARCH_STAGE):
-        seconds = _ORDER_SHARE * timetable.end.remaining
+        is_crowded = greedy.cluster.n_nodes <= SMALL_NODES and len(greedy.cluster.pods) > _FEW_PODS
+        search_end = timetable.end.fraction(_CROWDED_SHARE) if is_crowded else timetable.end
+        seconds = _ORDER_SHARE * search_end.remaining
         if not complete and seconds > _MIN_ROUNDS * plan.stats.wall_seconds and not interrupted:
-            search = replace(options, time_limit=seconds, outer_time_limit=options.time_limit)
+            # Preferences change no cause, so only the tiers of the levels are searched.
+            levels = (k for k, tier in enumerate(plan.tiers, 1) if level_tier(tier.name))
+            n_tiers = options.tiers or max(levels, default=None)
+            search = replace(options, time_limit=seconds, outer_time_limit=options.time_limit, tiers=n_tiers)
             best = with_extra_rights(
                 solve_round(snapshot, search, progress, watch=watch, like=greedy.cluster)
             )
@@ -200,7 +210,7 @@ def pending_summary(
             complete = all(tier.proven for tier in best.tiers[: max(placements, default=-1) + 1])
         causes = tuple(_with_preemption(greedy, cause) for cause in causes)
         if not interrupted:
-            causes, interrupted = with_fixes(greedy, causes, options, timetable.end, watch)
+            causes, interrupted = with_fixes(greedy, causes, options, timetable.end, search_end, watch)
     return PendingSummary(
         notes=(*harm, *timetable.notes("greedy", "finding the causes")),
         instance=plan.instance,

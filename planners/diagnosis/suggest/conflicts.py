@@ -92,6 +92,7 @@ class Conflicts:
         self._placed = solved.plan.placed()
         self._classes = [self._by_class(cause) for cause in causes[:MAX_DETAILED]]
         self._cores: dict[str, Sequence[Reason]] = {}  # by the first pod of a class
+        self.before_plan: dict[str, Sequence[Reason]] = {}  # the result of the first attempt of `find`
 
     def pods(self) -> Iterator[str]:
         """Yield a pod of each cause's first class, then of its second, and so on."""
@@ -104,7 +105,7 @@ class Conflicts:
             subject = unplaced_subject(cluster, cluster.pod_index[key], self._placed)
             return core_of(subject, options, deadline, counting_only=counting_only)
 
-        core = core_in(self._solved.cluster)
+        core = self.before_plan[key] = core_in(self._solved.cluster)
         if not (core or deadline.expired) and (after := self._after_plan(key)):
             core = core_in(after)
         self._cores[key] = core

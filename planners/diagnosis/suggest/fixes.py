@@ -19,17 +19,18 @@ from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.pod_removal import without_pods
 from ....models.pending import Fix
 from ....solver.api import solve_greedy_round
+from ...causes.summary import SMALL_NODES
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
 from .change_sets import change_set_of
 from .confirmation import TRY_ROUNDS, Confirmation
 from .conflicts import Conflicts
 from .extensions import candidates
-from .question import SMALL_NODES, SuggestQuestion, menu_of, subjects_of
+from .question import SuggestQuestion, menu_of, subjects_of
 from .suggest_options import SuggestOptions
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Iterable, Iterator, Sequence
+    from collections.abc import Hashable, Iterable, Sequence
 
     from ....framework.index.podinfo import PodInfo
     from ....models.pending import PendingCause
@@ -43,9 +44,7 @@ if TYPE_CHECKING:
 _MAX_CAUSES: Final = 10
 _MAX_REPLICAS: Final = 100
 _SEARCH_ROUNDS: Final = 24
-"""In a large round, a cause is searched only if its share of the time is this many greedy rounds."""
-_FEW_PENDING: Final = 30
-"""With more pending pods, a round is large for the fixes, since each trial schedules all of them again."""
+"""With less time for a cause than this many greedy rounds, a large or crowded round tries likely changes."""
 _COUNTING_ROUNDS: Final = 3
 """Counting a conflict needs the time of this many."""
 _CHECK_ROUNDS: Final = 4
@@ -60,20 +59,25 @@ def with_fixes(
     causes: Sequence[PendingCause],
     options: SolveOptions,
     deadline: Deadline,
+    search_end: Deadline,
     watch: ProgressListener,
 ) -> tuple[tuple[PendingCause, ...], bool]:
-    """Return the causes, the largest with their fixes as time allows, and whether Ctrl-C ended the search."""
+    """Return the causes, the largest with their fixes as time allows, and whether Ctrl-C ended the search.
+
+    After `search_end`, conflicts are only counted, and only likely changes are tried.
+    """
     conflicts = Conflicts(greedy, causes)
     options = replace(options, limits=EvictionLimits(), prefer="none")  # the snapshot has the limits
     round_seconds, is_large = greedy.plan.stats.wall_seconds, greedy.cluster.n_nodes > SMALL_NODES
     cutoff = deadline.reserving(_CHECK_ROUNDS * round_seconds)
-    end = cutoff.fraction(_CONFLICT_SHARE)
+    end, cutoff = cutoff.fraction(_CONFLICT_SHARE), min(cutoff, search_end)
     with Interruption() as interruption:
         for key in conflicts.pods():
             if end.expired or end.remaining <= _COUNTING_ROUNDS * round_seconds:
                 break
-            counts = is_large and end.remaining < _SEARCH_ROUNDS * round_seconds
-            conflicts.find(key, options_for_step(options, end), end, counting_only=counts)
+            counts = cutoff.expired or (is_large and end.remaining < _SEARCH_ROUNDS * round_seconds)
+            until = end if counts else min(end, cutoff.fraction(0.5))  # a hard class leaves time for others
+            conflicts.find(key, options_for_step(options, until), until, counting_only=counts)
     causes = conflicts.causes(divides_all=True)
     if interruption.occurred:
         return tuple(causes), True
@@ -85,7 +89,6 @@ def with_fixes(
     if positions and deadline.remaining > 3 * TRY_ROUNDS * round_seconds:
         greedy = _after_terminations(greedy)
     snapshot, placed = greedy.cluster.snapshot, greedy.plan.placed()
-    is_large |= len(greedy.cluster.pending) > _FEW_PENDING
     for examined, k in enumerate(positions):
         if deadline.remaining <= 2 * TRY_ROUNDS * round_seconds:
             break
@@ -98,12 +101,14 @@ def with_fixes(
         question = SuggestQuestion(
             snapshot, greedy, subject, (), wanted, options, apply_changes, cutoff, confirmation
         )
+        if subject.whole or len(subject.representatives) == 1:  # then the conflict holds for all its pods
+            question.results.core = tuple(conflicts.before_plan.get(pods[0], ()))
         seconds = cutoff.remaining / (len(positions) - examined)
-        if (is_large and seconds < _SEARCH_ROUNDS * round_seconds) or _overdue(cause):
-            changes = list(islice(_placing(question, cause, confirmation), 1))
-        elif question.run(max(seconds, 2 * _CHECK_ROUNDS * round_seconds), watch):
-            return tuple(causes), True
-        else:
+        is_hurried = (is_large or search_end < deadline) and seconds < _SEARCH_ROUNDS * round_seconds
+        changes = _likely_fix(question, cause, confirmation) if is_hurried or _overdue(cause) else []
+        if not (changes or _overdue(cause) or (is_hurried and is_large)):
+            if question.run(max(seconds, 2 * _CHECK_ROUNDS * round_seconds), watch):
+                return tuple(causes), True
             changes = [
                 question.tried.get(each)
                 or Fix(subject=subject.name, steps=question.inputs.on_workloads(each.steps), places=0)
@@ -165,13 +170,13 @@ def with_replicas(greedy: SolvedRound, keys: Sequence[str]) -> Subject:
     return replace(subject, pods=tuple(islice(replicas, _MAX_REPLICAS)))
 
 
-def _placing(question: SuggestQuestion, cause: PendingCause, confirmation: Confirmation) -> Iterator[Fix]:
-    """Yield those of a few likely changes after which kube-scheduler places more pods.
+def _likely_fix(question: SuggestQuestion, cause: PendingCause, confirmation: Confirmation) -> list[Fix]:
+    """Return the first of a few likely changes after which kube-scheduler places more pods, if any.
 
     Changes of the nodes that the cause names, or of the subject itself, are tried first.
     """
     inputs, stuck = question.inputs, _overdue(cause)
-    menu = menu_of(inputs)
+    menu = question.menu = menu_of(inputs)
     deletions = tuple(step for step in menu.steps if step.kind == TERMINATING and step.object in stuck)
     sets = [deletions] if deletions else candidates(inputs, menu, question.before)
     issues = (each for each in (cause.fact.tree() if cause.fact else ()) if each.rule == "node-issue")
@@ -183,4 +188,5 @@ def _placing(question: SuggestQuestion, cause: PendingCause, confirmation: Confi
     for steps in sorted(sets, key=is_guess)[:_MAX_TRIES]:
         tried = confirmation.of(steps, change_set_of(inputs.snapshot, steps, "trial"), inputs)
         if tried and (tried.places or tried.stalls):
-            yield tried
+            return [tried]
+    return []

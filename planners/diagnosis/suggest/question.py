@@ -34,6 +34,7 @@ from ....solver.plans.document import limits_of
 from ....solver.timetable import at_least_quick
 from ...assumptions import of_suggestions, template_conditions
 from ...causes.facts import fact
+from ...causes.summary import SMALL_NODES
 from ...harm.notes import harm_notes, victim_notes
 from ...harm.preemptions import Preemptions
 from ...interruption import Interruption
@@ -79,10 +80,8 @@ _SCREENING_SHARE: Final = 0.5
 """The largest share of the remaining time for counting proofs, before any trial in a large round."""
 _CORE_SHARE: Final = 0.15
 """The share of a subject's time for finding a blocking core."""
-SMALL_NODES: Final = 30
-"""Up to this many nodes, every trial solves the whole round."""
 _MIN_ROUNDS: Final = 20
-"""With more nodes, quick trials come first unless there is time to solve the whole round this often."""
+"""In a large cluster, quick trials come first unless there is time to solve the whole round this often."""
 _MAX_GREEDY_TRIALS: Final = 25
 """Failures of kube-scheduler's algorithm may each rule out one set only, so their number needs a limit."""
 
@@ -306,8 +305,9 @@ class SuggestQuestion:
         inputs, menu, results, seed = trials.inputs, trials.menu, self.results, self.solve_options.seed
         report = partial(watch, f"trying changes for {self.subject.name}: sets of steps")
         stalls = partial(self._stalls, trials)
-        core_options = options_for_step(self.solve_options, trials.deadline, _CORE_SHARE)
-        results.core = core_of(self.subject, core_options, self.cutoff, counting_only=quickly)
+        if not results.core:
+            core_options = options_for_step(self.solve_options, trials.deadline, _CORE_SHARE)
+            results.core = core_of(self.subject, core_options, self.cutoff, counting_only=quickly)
         needed = steps_affecting(results.core, menu.steps)  # a set needs one of these; None if any will do
         if quickly and needed != [] and trials.seconds_left() > 0:
             sets = candidates(inputs, menu, self.before)

@@ -5,6 +5,7 @@ from support.builders.core import cluster, group, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
 
 import kubestow as ks
+from kubestow.planners.causes import summary
 from kubestow.planners.diagnosis.suggest import conflicts
 from kubestow.reports.diagnosis.details import with_details
 
@@ -95,3 +96,13 @@ def test_best_node_for_a_share_has_the_most_left_and_no_claim_to_share():
     [cause] = ks.solve(snapshot, workers=1, work_limit=2).plan.pending_causes
     assert (cause.details.nearest.node, cause.details.amounts[0].free) == ("b", 300)
     assert [each.rule for each in cause.details.facts] == ["used-claim"]
+
+
+def test_crowded_small_cluster_gets_conflicts_and_fixes_after_its_searches_end(monkeypatch):
+    monkeypatch.setattr(summary, "_FEW_PODS", 0)
+    monkeypatch.setattr(summary, "_CROWDED_SHARE", 0)
+    result = ks.pending(cluster(node("a").taint("gpu"), pod("p").req(cpu="1")), workers=1, time_limit=600)
+    [cause] = result.summary.causes
+    assert not result.summary.complete
+    assert [rule.kind for rule in cause.conflict] == ["taint"]
+    assert [(fix.steps[0].kind, fix.places) for fix in cause.fixes] == [("toleration", 1)]
