@@ -156,13 +156,8 @@ class _DeviceSupply:
 
     def __init__(self, index: DeviceIndex, claims: ClaimState, requests: Sequence[Alternative]) -> None:
         self._index, self._claims, self._wanted = index, claims, requests[0]
-        wanted, inventory = requests[0], index.inventory
-        matching = {device.content for device in inventory.contents if _requests_for(device, [wanted])}
-        self._devices = [
-            each
-            for each in inventory.devices
-            if each.content in matching and wanted.consumption(each) is not None
-        ]
+        wanted = requests[0]
+        self._devices = [each for each in _matching(index, [wanted]) if wanted.consumption(each) is not None]
         self.total: Ints = np.zeros(index.cluster.n_nodes, dtype=np.int64)
         self.free = self.total.copy()
         for device in self._devices:
@@ -232,21 +227,22 @@ def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
     if index is None or claims is None:
         return ()
     wanted = [each for request in _unallocated_requests(state, i) for each in request.alternatives]
-    matching = {device.content for device in index.inventory.contents if _requests_for(device, wanted)}
-    devices = [
-        device
-        for device in index.inventory.devices
-        if device.content in matching and _is_on(index, device, nodes)
-    ]
-    drivers = {device.id.driver for device in index.inventory.contents if device.content in matching}
+    matching = _matching(index, wanted)
+    devices = [device for device in matching if _is_on(index, device, nodes)]
+    drivers = {device.id.driver for device in matching}
     own = {claim.key for claim in index.claims_of(i)}
     sources = (
-        _idle_devices(index, claims, drivers, matching),
+        _idle_devices(index, claims, drivers, {device.content for device in matching}),
         _taints(index, devices, wanted),
         _holding_claims(state, i, own, devices),
         _pools(index, drivers, nodes),
     )
     return tuple(each for source in sources for each in islice(source, MAX_NAMES))
+
+
+def _matching(index: DeviceIndex, wanted: Sequence[Alternative]) -> list[Device]:
+    contents = {device.content for device in index.inventory.contents if _requests_for(device, wanted)}
+    return [device for device in index.inventory.devices if device.content in contents]
 
 
 def _requests_for(device: Device, wanted: Sequence[Alternative]) -> list[Alternative]:

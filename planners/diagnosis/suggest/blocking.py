@@ -28,8 +28,6 @@ if TYPE_CHECKING:
     from ..why.reasons import Reason, Subject
     from .step import Step
 
-_PERMANENT: Final = ("schedulingGate", "schedulerName", "claim")
-"""Kinds of rules that no step can relax."""
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")
 """Kinds of rules that depend only on a node's labels, so uncordoning or copying a node cannot help.
 
@@ -65,8 +63,8 @@ def core_of(
     With `counting_only`, only the quick proofs by counting capacity are tried, and no round is solved.
     """
     reasons, cluster = reasons_of(subject), subject.cluster
-    if len(subject.pods) == 1 and (permanent := next(filter(_is_permanent, reasons), None)):
-        return (permanent,)
+    if len(subject.pods) == 1 and (permanent := [each for each in reasons if each.permanent]):
+        return (permanent[0],)
     counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
     if counting_core:
         return tuple(counting_core)
@@ -91,7 +89,7 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
     """
     if not core or any(reason.kind in NON_MONOTONE_KINDS for reason in core):
         return None
-    core_kinds = {reason.kind for reason in core if not _is_permanent(reason)}
+    core_kinds = {reason.kind for reason in core if not reason.permanent}
 
     def affects(step: Step) -> bool:
         if step.via_controller:
@@ -111,13 +109,9 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
 
 def depends_on_other_pods(core: Sequence[Reason]) -> bool:
     """Whether moving pods may relax a core."""
-    return not core or any(each.kind not in NODE_PROPERTY_KINDS and not _is_permanent(each) for each in core)
+    return not core or any(each.kind not in NODE_PROPERTY_KINDS and not each.permanent for each in core)
 
 
 def _adds_node_from_group(step: Step) -> bool:
     """Whether a step adds a node of a node group, as opposed to a copy of an existing node."""
     return isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX)
-
-
-def _is_permanent(reason: Reason) -> bool:
-    return reason.permanent or reason.kind in _PERMANENT

@@ -47,17 +47,14 @@ _GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_cos
 class IncrementalTrials:
     """A substitute for `TrialRunner` that only extends the plan of the unchanged round.
 
-    `before` is that solved round, and `keys` are the subject's pods. A trial either helps or is undecided
-    (OPEN), so it never rules out other sets, and its `fixed_series` are not used.
+    `before` is that solved round. A trial either helps or is undecided (OPEN), so it never rules out other
+    sets, and its `fixed_series` are not used.
     """
 
-    def __init__(self, trials: TrialRunner, before: SolvedRound, keys: frozenset[str]) -> None:
+    def __init__(self, trials: TrialRunner, before: SolvedRound) -> None:
         self._trials = trials
         self._before = before
-        self._subject_keys = keys
-        # The search also calls these two methods of `TrialRunner`, which need no change.
-        self.seconds_left = trials.seconds_left
-        self.unvalidated_round = trials.unvalidated_round
+        self.unvalidated_round = trials.unvalidated_round  # the search calls it too
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Return FEASIBLE if the plan can be extended after the steps, and OPEN otherwise."""
@@ -91,7 +88,7 @@ class IncrementalTrials:
         state, error = replay_moves(cluster, moves, allocations)
         if error:
             return None
-        for keys in (self._subject_keys, *({key} for key in moved)):
+        for keys in (self._trials.inputs.subject.keys, *({key} for key in moved)):
             extension = _first_admissible_extension(cluster, keys, moves, state)
             if extension is None:
                 return None

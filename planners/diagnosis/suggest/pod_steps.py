@@ -31,6 +31,7 @@ from ....models.lifecycle.platforms import selected_values
 from ....models.node_matching import first_untolerated
 from ..edits import SPREAD, at, on_specs, set_to
 from ..why.reasons import reasons_of
+from ..why.reasons.flavors import flavor_labels
 from ..why.reasons.origins import origin_of
 from ..why.spread_counts import spread_counts
 from .step import Step
@@ -204,12 +205,7 @@ def _selects_flavor(inputs: StepInputs, reason: Reason) -> bool:
 
     Such a rule must stay, because on other nodes the pod would not be charged to any quota.
     """
-    queueings = (info.pod.spec.queueing for info in inputs.subject.representatives)
-    # Each entry of `charges` lists the flavors that are alternatives, each with its node labels.
-    choices = (alternatives for queueing in queueings if queueing for alternatives in queueing.charges)
-    flavor_keys = {
-        key for alternatives in choices for charge in alternatives for key, _ in charge.node_labels
-    }
+    flavor_keys = {key for labels in flavor_labels(inputs.subject) for key, _ in labels}
     is_whole_affinity = "key" not in reason.facts  # as opposed to a requirement on one label
     return bool(flavor_keys) and (is_whole_affinity or reason.facts["key"] in flavor_keys)
 

@@ -302,23 +302,21 @@ class SuggestQuestion:
 
     def _search(self, trials: TrialRunner, watch: ProgressListener, *, quickly: bool) -> None:
         """Find a core, and then sets of steps that help: by quick trials if wanted, else by full ones."""
-        inputs, menu, results, seed = trials.inputs, trials.menu, self.results, self.solve_options.seed
+        inputs, menu, results = trials.inputs, trials.menu, self.results
         report = partial(watch, f"trying changes for {self.subject.name}: sets of steps")
         stalls = partial(self._stalls, trials)
         if not results.core:
             core_options = options_for_step(self.solve_options, trials.deadline, _CORE_SHARE)
             results.core = core_of(self.subject, core_options, self.cutoff, counting_only=quickly)
         needed = steps_affecting(results.core, menu.steps)  # a set needs one of these; None if any will do
-        if quickly and needed != [] and trials.seconds_left() > 0:
+        if quickly and needed != [] and trials.deadline.remaining > 0:
             sets = candidates(inputs, menu, self.before)
             useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
-            quick_trials = IncrementalTrials(trials, self.before, self.subject.keys)
-            StepSetSearch(inputs, menu, quick_trials, seed, results, report, stalls).run_among(
-                useful, self.options.alternatives
-            )
+            search = StepSetSearch(trials, IncrementalTrials(trials, self.before), results, report, stalls)
+            search.run_among(useful, self.options.alternatives)
         if not results.helpful_trials:
             moves = FewestMoves(trials, self.before.plan, self.solve_options, results.core)
-            StepSetSearch(inputs, menu, trials, seed, results, report, stalls).run(
+            StepSetSearch(trials, trials, results, report, stalls).run(
                 self.options.alternatives, moves, _MAX_GREEDY_TRIALS if self.options.by_greedy else inf
             )
 

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from ..why.reasons import Reason
     from .extensions import IncrementalTrials
     from .fewest_moves import FewestMoves
-    from .step import Menu, Step, StepInputs
+    from .step import Step
     from .trial import StepTrial, TrialRunner
 
 # The limits of the search for a set that gives up less than the cheapest ones.
@@ -77,11 +77,10 @@ class StepSetSearch:
 
     Parameters
     ----------
-    inputs : StepInputs
-    menu : Menu
+    trials : TrialRunner
+        Has the menu and the deadline.
     runner : TrialRunner or IncrementalTrials
         Runs the trials. `IncrementalTrials` is quicker, but its failures prove nothing.
-    seed : int
     results : SuggestResults
         Receives each result as soon as it is found. Its `core` is an input: only sets that affect it are
         proposed.
@@ -93,10 +92,8 @@ class StepSetSearch:
 
     def __init__(
         self,
-        inputs: StepInputs,
-        menu: Menu,
+        trials: TrialRunner,
         runner: TrialRunner | IncrementalTrials,
-        seed: int,
         results: SuggestResults,
         on_progress: Callable[[int], None],
         stalls: Callable[[StepTrial], bool],
@@ -105,13 +102,14 @@ class StepSetSearch:
         self._stalling: list[StepTrial] = []
         self._helpful_levels: list[Counter[str]] = []  # of the sets that helped while a cut was strengthened
         self._results = results
-        self._inputs = inputs
-        self._menu = menu
+        self._inputs = trials.inputs
+        self._menu = trials.menu
+        self._deadline = trials.deadline
         self._runner = runner
-        self._master = MasterProblem(menu, seed)
+        self._master = MasterProblem(trials.menu, trials.options.seed)
         self._on_progress = on_progress
         self._all_cuts_proven = True
-        if (needed := steps_affecting(results.core, menu.steps)) is not None:
+        if (needed := steps_affecting(results.core, trials.menu.steps)) is not None:
             self._master.require_one(needed)
 
     def run(self, alternatives: int, moves: FewestMoves, max_tried: float = inf) -> None:
@@ -151,7 +149,7 @@ class StepSetSearch:
                 may_lack_moves = bool(results.helpful_trials) and moves.min_cost < inf
                 results.complete = self._all_cuts_proven and not may_lack_moves
                 return False
-            if self._runner.seconds_left() <= 0 or results.n_tried >= max_tried:
+            if self._deadline.remaining <= 0 or results.n_tried >= max_tried:
                 return False
             results.n_tried += 1
             self._on_progress(results.n_tried)
@@ -199,7 +197,7 @@ class StepSetSearch:
                 continue
             if len(results.helpful_trials) == alternatives:
                 return
-            if results.n_tried > 0 and self._runner.seconds_left() <= 0:  # the first set is always tried
+            if results.n_tried > 0 and self._deadline.remaining <= 0:  # the first set is always tried
                 return
             results.n_tried += 1
             self._on_progress(results.n_tried)
@@ -226,7 +224,7 @@ class StepSetSearch:
             # The last chunk is tried first. It has the kinds of step that the master would propose next.
             [step for step in extra_steps if step.kind in kinds],
         ]
-        while chunks and self._runner.seconds_left() > 0:
+        while chunks and self._deadline.remaining > 0:
             chunk = chunks.pop()
             if not chunk:
                 continue
@@ -261,7 +259,7 @@ class StepSetSearch:
     def _largest(self, low: int, high: int, holds: Callable[[int], bool], guesses: Iterable[int] = ()) -> int:
         """Bisect, while there is time, for the largest number for which a test holds. It holds for `low`."""
         guesses = iter(guesses)
-        while low < high and self._runner.seconds_left() > 0:
+        while low < high and self._deadline.remaining > 0:
             number = next((n for n in guesses if low < n <= high), (low + high + 1) // 2)
             low, high = (number, high) if holds(number) else (low, number - 1)
         return low
@@ -335,7 +333,7 @@ class StepSetSearch:
         and then the largest that fits beside the other pods that the trial has placed.
         """
         assert step.request is not None
-        if self._runner.seconds_left() <= 0:
+        if self._deadline.remaining <= 0:
             return trial  # a larger request counts only after a trial of its own
         variant, low = partial(with_amount, self._inputs, step), step.request.min_units
 

@@ -111,6 +111,7 @@ class StepTrial:
         return sum(step.cost for step in self.steps)
 
 
+@dataclass(eq=False)
 class TrialRunner:
     """Runs the trials of sets of steps on one round.
 
@@ -131,28 +132,20 @@ class TrialRunner:
         Whether kube-scheduler's plan stands for the best one, unless pods move. NOT_BEST is then unproven.
     """
 
-    def __init__(
-        self,
-        inputs: StepInputs,
-        menu: Menu,
-        options: SolveOptions,
-        apply_changes: ApplyChanges,
-        deadline: Deadline,
-        cutoff: Deadline,
-        node_groups: tuple[Mapping[str, Any], ...] = (),
-        *,
-        by_greedy: bool = False,
-    ) -> None:
-        self._by_greedy = by_greedy
-        self.inputs = inputs
-        self.menu = menu
+    inputs: StepInputs
+    menu: Menu
+    options: SolveOptions
+    apply_changes: ApplyChanges
+    deadline: Deadline
+    cutoff: Deadline
+    node_groups: tuple[Mapping[str, Any], ...] = ()
+    by_greedy: bool = False
+
+    def __post_init__(self) -> None:
+        inputs, menu = self.inputs, self.menu
         self._snapshot = inputs.snapshot
         self._subject_keys = tuple(sorted(inputs.subject.keys))
-        self._options = replace(options, prefer="none", tiers=None)
-        self._apply_changes = apply_changes
-        self._node_groups = node_groups
-        self.deadline = deadline
-        self.cutoff = cutoff
+        self.options = replace(self.options, prefer="none", tiers=None)
         self.rounds = 0  # how many rounds were solved
         steps = menu.series.values()  # one step of each series; the others have the same flags
         self._harmful_series = frozenset(
@@ -168,13 +161,9 @@ class TrialRunner:
         self._feasible_sets: list[Counter[str]] = []  # sets after which some plan places the subject
         self._protected_running = inputs.protected & running
 
-    def seconds_left(self) -> float:
-        """Seconds until the deadline."""
-        return self.deadline.remaining
-
-    def change_set(self, steps: Sequence[Step], name: str = "trial") -> ChangeSet:
+    def change_set(self, steps: Sequence[Step]) -> ChangeSet:
         """Return steps as changes."""
-        return change_set_of(self._snapshot, steps, name, self._node_groups)
+        return change_set_of(self._snapshot, steps, "trial", self.node_groups)
 
     def feasibility(self, steps: Sequence[Step]) -> Feasibility:
         """Return whether any plan of the changed round places the subject and evicts no protected pod.
@@ -211,8 +200,8 @@ class TrialRunner:
         changed = changed_fields(self._snapshot, steps)
         change_steps = [step for step in steps if step.change is not None or step.consequences]
         if change_steps:
-            changes = change_set_of(changed, change_steps, "trial", self._node_groups)
-            changed, _ = with_daemons_and_budgets(changed, self._apply_changes(changed, changes))
+            changes = change_set_of(changed, change_steps, "trial", self.node_groups)
+            changed, _ = with_daemons_and_budgets(changed, self.apply_changes(changed, changes))
         return changed
 
     def run(self, steps: tuple[Step, ...]) -> StepTrial:
@@ -257,7 +246,7 @@ class TrialRunner:
         if feasibility is Feasibility.OPEN:
             return trial(TrialOutcome.OPEN, self._all_series)
         # Second, does the best plan that the solver finds happen to help?
-        is_greedy = self._by_greedy and not moved
+        is_greedy = self.by_greedy and not moved
         best = self._solve(changed, is_greedy=is_greedy)
         if self._helps(best, protected, running):
             return trial(TrialOutcome.HELPS, self._all_series, best)
@@ -291,7 +280,7 @@ class TrialRunner:
     def validated_round(self, changes: ChangeSet) -> Snapshot | None:
         """Return the changed round; None if the API server would refuse the changes."""
         try:
-            changed = self._apply_changes(self._snapshot, changes)
+            changed = self.apply_changes(self._snapshot, changes)
         except KubestowError:
             return None
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
@@ -305,7 +294,7 @@ class TrialRunner:
         running = running.intersection(pod.key for pod in changed.pods)
         snapshot = replace(changed, asked=self._subject_keys, kept=tuple(sorted(running)))
         answer = placeable(
-            snapshot, options_for_step(self._options, self.deadline), self.inputs.subject.cluster
+            snapshot, options_for_step(self.options, self.deadline), self.inputs.subject.cluster
         )
         match answer.verdict:
             case Verdict.YES:
@@ -321,7 +310,7 @@ class TrialRunner:
         self.rounds += 1
         if is_greedy:
             return solve_greedy_round(changed, like=self.inputs.subject.cluster).plan
-        plan = solve_round(changed, options_for_step(self._options, self.deadline)).plan
+        plan = solve_round(changed, options_for_step(self.options, self.deadline)).plan
         if plan.stats.interrupted:
             raise KeyboardInterrupt
         note_unchecked(plan)

@@ -37,7 +37,6 @@ from .witness import heuristic_plans, plans_after_another_pod
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ....encoders.problem import Problem
     from ....framework.index.cluster import Cluster
     from ....models.snapshot import Snapshot
 
@@ -122,54 +121,40 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         if answer.verdict is Verdict.YES:
             return answer
     subround = cluster.with_queue(pods_to_place)
-    search = _searched(build_problem(subround), options, start)
+    search = _searched(subround, options, start)
     if search.valuation.by_name()[ASKED]:
         return _replayed(subround, search.best, ignores_other_pending=True)
     # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
     enablers = enabling_pods(cluster, queried)
-    upper_bound_alone = search.bounds[ASKED]
-    is_impossible_alone = upper_bound_alone == 0
-    if is_impossible_alone and not enablers:
+    if search.bounds[ASKED] == 0 and not enablers:
         return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
-    selected_enablers = frozenset(pods_selected_by_rules(cluster, pods_to_place, enablers))
+    selected = pods_selected_by_rules(cluster, pods_to_place, enablers)
     if len(pods_to_place) == 1:
-        for plan in plans_after_another_pod(cluster, pods_to_place[0], enablers, selected_enablers):
+        for plan in plans_after_another_pod(cluster, pods_to_place[0], enablers, frozenset(selected)):
             answer = _replayed(cluster, plan, ignores_other_pending=False)
             if answer.verdict is Verdict.YES:
                 return answer
-    return _with_enablers(cluster, pods_to_place, enablers, options, start)
+    if likely_enablers := _likely_enablers(cluster, enablers, selected):  # of many, try a few first
+        subround = cluster.with_queue([*pods_to_place, *likely_enablers])
+        seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - (monotonic() - start))
+        search = _searched(subround, replace(options, time_limit=max(seconds, 0.1)), monotonic())
+        if search.valuation.by_name()[ASKED]:
+            return _replayed(subround, search.best, ignores_other_pending=False)
+    return _with_enablers(cluster, [*pods_to_place, *enablers], options, start)
 
 
-def _searched(problem: Problem, options: SolveOptions, start: float) -> RoundSearch:
+def _searched(cluster: Cluster, options: SolveOptions, start: float) -> RoundSearch:
     """Search a round without progress reports or initial plans; `start` is when its time limit began."""
-    search = RoundSearch(problem, options, None, start)
+    search = RoundSearch(build_problem(cluster), options, None, start)
     search.run([])
     if search.interrupted:
         raise KeyboardInterrupt
     return search
 
 
-def _with_enablers(
-    cluster: Cluster,
-    pods_to_place: Sequence[int],
-    enablers: Sequence[int],
-    options: SolveOptions,
-    start: float,
-) -> Placeability:
-    """Search the round of the subject and its enabling pods.
-
-    If they are many, try a few likely ones first.
-    """
-    likely_enablers = _likely_enablers(cluster, pods_to_place, enablers)
-    if likely_enablers:
-        subround = cluster.with_queue([*pods_to_place, *likely_enablers])
-        elapsed = monotonic() - start
-        seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - elapsed)
-        limited = replace(options, time_limit=max(seconds, 0.1))
-        search = _searched(build_problem(subround), limited, monotonic())
-        if search.valuation.by_name()[ASKED]:
-            return _replayed(subround, search.best, ignores_other_pending=False)
-    subround = cluster.with_queue([*pods_to_place, *enablers])
+def _with_enablers(cluster: Cluster, queue: list[int], options: SolveOptions, start: float) -> Placeability:
+    """Search the round whose queue has the subject and all its enabling pods."""
+    subround = cluster.with_queue(queue)
     result = search_round(subround, Outcome(), options, None, start)
     if result.interrupted:
         raise KeyboardInterrupt
@@ -180,19 +165,18 @@ def _with_enablers(
     return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
 
 
-def _likely_enablers(cluster: Cluster, pods_to_place: Sequence[int], enablers: Sequence[int]) -> list[int]:
+def _likely_enablers(cluster: Cluster, enablers: Sequence[int], selected: Sequence[int]) -> list[int]:
     """Return the few enabling pods that are most likely to help; none if there are few enough to try all.
 
-    These are the pods that the subject's affinity terms or spread constraints select, and the preemptors with
-    the highest priority and the smallest CPU request.
+    These are the pods `selected` by the subject's affinity terms or spread constraints, and the preemptors
+    with the highest priority and the smallest CPU request.
     """
     if len(enablers) <= 2 * _FIRST_ENABLERS:
         return []
     pods = cluster.pods
-    selected_enablers = pods_selected_by_rules(cluster, pods_to_place, enablers)
     preemptors = [j for j in enablers if pods[j].preempts and group_of(cluster, j) is None]
     preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[CPU], pods[j].cls))
-    return [*dict.fromkeys((*selected_enablers[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
+    return [*dict.fromkeys((*selected[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
 
 
 def _replayed(cluster: Cluster, outcome: Outcome, *, ignores_other_pending: bool) -> Placeability:

@@ -24,7 +24,7 @@ from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.rules.spread import hard_constraints, spread_matches
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Iterable
 
     from ....framework.index.cluster import Cluster
 
@@ -95,18 +95,13 @@ class _PodDependencies:
         constraints, terms = hard_constraints(self._cluster, i), self._pods[i].terms.required_affinity
         if not constraints and not terms:
             return []
-        return self._matching(
-            lambda j: (
-                any(spread_matches(self._cluster, item, i, j) for item in constraints)
-                or any(
-                    term.matches_existing_pod(self._pods[j].namespace, self._pods[j].labels) for term in terms
-                )
-            )
-        )
 
-    def _matching(self, predicate: Callable[[int], bool]) -> list[int]:
-        """Return the pods that satisfy a predicate on namespace and labels."""
-        return [j for members in self._by_label_class.values() if predicate(members[0]) for j in members]
+        def is_selected(j: int) -> bool:
+            namespace, labels = self._pods[j].namespace, self._pods[j].labels
+            is_counted = any(spread_matches(self._cluster, item, i, j) for item in constraints)
+            return is_counted or any(term.matches_existing_pod(namespace, labels) for term in terms)
+
+        return [j for members in self._by_label_class.values() if is_selected(members[0]) for j in members]
 
     def _sharing(self, i: int) -> list[int]:
         """Return the pods that may share a claim with pod i: all pods with claims in its namespace."""

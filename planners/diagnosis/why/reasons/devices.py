@@ -54,6 +54,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
                 text=str(problem),
                 source=str(problem),
                 lift=on_specs({info.key}, "resource_claims", set_to(())),
+                permanent=True,
             )
     tainted = _has_taints(cluster.snapshot)
     for claim in used_claims.values():

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
     """Return the reasons, with each one that comes from a flavor rewritten to name that flavor."""
-    usable_labels = _labels_of_usable_flavors(subject)
+    usable_labels = flavor_labels(subject)
     flavors = [
         item
         for item in subject.cluster.snapshot.custom_resources
@@ -30,15 +30,10 @@ def attributed(subject: Subject, reasons: Iterable[Reason]) -> list[Reason]:
     return [_renamed(subject, reason, flavors) for reason in reasons]
 
 
-def _labels_of_usable_flavors(subject: Subject) -> set[tuple[tuple[str, str], ...]]:
+def flavor_labels(subject: Subject) -> set[tuple[tuple[str, str], ...]]:
     """Return the `nodeLabels`, as (key, value) pairs, of each flavor that the subject's pods could use."""
-    labels = set()
-    for info in subject.representatives:
-        queueing = info.pod.spec.queueing
-        if queueing:
-            for alternatives in queueing.charges:  # a pod is charged to one flavor of each entry
-                labels |= {charge.node_labels for charge in alternatives}
-    return labels
+    queueings = filter(None, (info.pod.spec.queueing for info in subject.representatives))
+    return {charge.node_labels for each in queueings for flavors in each.charges for charge in flavors}
 
 
 def _renamed(subject: Subject, reason: Reason, flavors: list[ResourceFlavor]) -> Reason:

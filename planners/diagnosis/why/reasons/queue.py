@@ -56,6 +56,7 @@ def _gates(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             + (f": {hold_reason}" if hold_reason and gate == HELD else ""),
             lift=on_specs(subject.keys_of_class(info), "scheduling_gates", dropping(gate)),
             facts={"gate": gate.name},
+            permanent=True,
         )
 
 
@@ -70,6 +71,7 @@ def _profile(subject: Subject, info: PodInfo) -> Iterator[Reason]:
             text=f"schedulerName {info.scheduler}, which matches no scheduler profile",
             source=info.scheduler,
             lift=on_specs(subject.keys_of_class(info), "scheduler_name", set_to(first_profile)),
+            permanent=True,
         )
 
 
@@ -112,15 +114,18 @@ def _group(subject: Subject, group: Group) -> Iterator[Reason]:
             lift=on_group(group.key, _without_gang),
             facts={"minCount": group.min_count, "waiting": len(group.pending), "running": len(group.running)},
         )
-    for key in group.topology_keys:
-        yield Reason(
-            kind="topology",
-            object=owner,
-            field="spec.schedulingConstraints.topology",
-            text=f"all of the group in one {key}",
-            lift=on_group(group.key, at(TOPOLOGY, dropping(key=key))),
-            facts={"key": key},
-        )
+    yield from (_topology("PodGroup", group.key, key, "the group") for key in group.topology_keys)
+
+
+def _topology(kind: str, group_key: str, key: str, members: str) -> Reason:
+    return Reason(
+        kind="topology",
+        object=f"{kind} {group_key}",
+        field="spec.schedulingConstraints.topology",
+        text=f"all of {members} in one {key}",
+        lift=on_group(group_key, at(TOPOLOGY, dropping(key=key))),
+        facts={"key": key},
+    )
 
 
 def _waits_for_more_groups(subject: Subject, group: Group) -> bool:
@@ -146,11 +151,10 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
         item = composites.get(key)
         if item is None:
             continue
-        owner = f"CompositePodGroup {key}"
         if item.spec.scheduling_policy.gang is not None:
             yield Reason(
                 kind="minGroupCount",
-                object=owner,
+                object=f"CompositePodGroup {key}",
                 field="spec.schedulingPolicy.gang.minGroupCount",
                 text=f"at least {groups_needed(item.spec)} of its groups start together",
                 lift=on_group(key, _without_gang),
@@ -158,14 +162,7 @@ def _parents(subject: Subject, group: Group) -> Iterator[Reason]:
             )
         for constraint in item.spec.scheduling_constraints.topology:
             if constraint.mode == "Required":
-                yield Reason(
-                    kind="topology",
-                    object=owner,
-                    field="spec.schedulingConstraints.topology",
-                    text=f"all of its groups in one {constraint.key}",
-                    lift=on_group(key, at(TOPOLOGY, dropping(key=constraint.key))),
-                    facts={"key": constraint.key},
-                )
+                yield _topology("CompositePodGroup", key, constraint.key, "its groups")
 
 
 def _is_defined(snapshot: Snapshot, reference: GroupName) -> bool:
