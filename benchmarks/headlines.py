@@ -15,6 +15,7 @@ from kubestow.reports.rounds.outcomes import n_running
 
 from .gate.campus import campus_cluster
 from .gate.drivers import driver_cluster
+from .gate.edge.cluster import edge_cluster
 from .gate.inference.cluster import inference_cluster
 from .openb import ALL_NODES, load_trace
 from .over_time import with_scoring
@@ -33,6 +34,8 @@ def _snapshot(name: str) -> Snapshot:
         return after_first_attempt(snapshot_of(campus_cluster(SEED, n_nodes=300)))
     if name == "inference":
         return after_first_attempt(snapshot_of(inference_cluster(SEED, n_nodes=1000)))
+    if name == "edge":
+        return after_first_attempt(snapshot_of(edge_cluster(SEED, n_nodes=300)))
     with tempfile.TemporaryDirectory() as folder:
         write_manifests(READERS[name](), file := Path(folder) / "cluster.json")
         return load_snapshot(file)
@@ -95,7 +98,7 @@ without reading the input.""",
             {"name": "Tianchi", "seconds": 120},
             *(
                 {"name": name, "seconds": 60}
-                for name in ("ROADEF b_04", "openb, shared GPUs", "MIG", "campus", "inference")
+                for name in ("ROADEF b_04", "openb, shared GPUs", "MIG", "campus", "inference", "edge")
             ),
         ),
         quick_cases=({"name": "ROADEF sample", "seconds": 0.5},),
