@@ -21,7 +21,7 @@ from .gangs import may_start
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...framework.definitions.arrays import Bools
+    from ...framework.definitions.arrays import Bools, Ints
     from ...framework.state.state import State
     from ...models.pending import Fact
     from .facts import RootCause
@@ -44,6 +44,7 @@ class Guards:
         self._tracker.charge(victims)
         self._tracker.count_evictions(sorted(victims))
         self._by_priority: dict[tuple[int, int], frozenset[int]] = {}
+        self._guarded_by_priority: dict[int, tuple[frozenset[int], Ints, Ints]] = {}
         self._groups: set[int] = set()
         self._states: dict[frozenset[int], State] = {}
 
@@ -56,10 +57,8 @@ class Guards:
         if not self._may_examine(info.priority):
             return None
         victims = self._victims(info.priority, info.priority)
-        if not (guarded := self._victims(info.priority, np.iinfo(np.int32).max) - victims):
-            return None
-        nodes = self._nodes(victims | guarded, i)
-        kept = [j for j in sorted(guarded) if nodes[cluster.pods[j].initial_node]]
+        with_guarded, guarded, their_nodes = self._guarded(info.priority)
+        kept = guarded[self._nodes(with_guarded, i)[their_nodes]].tolist() if len(guarded) else []
         if not kept or not self._tracker.within_limits(kept[:1]) or self._nodes(victims, i).any():
             return None
         charged = {b for j in kept for b in self._tracker.budgets_to_charge(j)}
@@ -100,6 +99,15 @@ class Guards:
     def _may_examine(self, priority: int) -> bool:
         return len({priority, *(each for each, _ in self._by_priority)}) <= _MAX_PRIORITIES
 
+    def _guarded(self, priority: int) -> tuple[frozenset[int], Ints, Ints]:
+        """Return a priority's victims if it passed all guards, the guarded ones of those, and their nodes."""
+        if priority not in self._guarded_by_priority:
+            victims = self._victims(priority, priority)
+            guarded = sorted(self._victims(priority, np.iinfo(np.int32).max) - victims)
+            pods = np.array(guarded, dtype=np.int64)
+            self._guarded_by_priority[priority] = victims.union(guarded), pods, self._state.node_of[pods]
+        return self._guarded_by_priority[priority]
+
     def _victims(self, priority: int, guard: int) -> frozenset[int]:
         """Return the running pods below a priority that a preemptor may evict, if it passes a guard."""
         if (priority, guard) not in self._by_priority:
@@ -117,7 +125,8 @@ class Guards:
             for j in victims:
                 self._states[victims].remove(j)
         state, cluster = self._states[victims], self._state.cluster
-        nodes = np.isin(np.arange(cluster.n_nodes), framework_for(cluster, i).bindable(state, i))
+        nodes = np.zeros(cluster.n_nodes, dtype=np.bool_)
+        nodes[framework_for(cluster, i).bindable(state, i)] = True
         if not nodes.any() or (group := group_of(cluster, i)) is None:
             return nodes
         if len(self._groups) < _MAX_GROUPS:
