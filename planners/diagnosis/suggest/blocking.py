@@ -15,8 +15,8 @@ from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....solver.deadline import OutOfTime
 from ..why.core import NON_MONOTONE_KINDS, CoreSearch
-from ..why.counting import core_by_counting
-from ..why.domains import NODE_PROPERTY_KINDS, group_core_by_counting
+from ..why.counting import EVICTION_KINDS, NODE_PROPERTY_KINDS, core_by_counting
+from ..why.domains import group_core_by_counting
 from ..why.placeable import Verdict, placeable
 from ..why.reasons import reasons_of
 
@@ -65,20 +65,21 @@ def core_of(
     reasons, cluster = reasons_of(subject), subject.cluster
     if len(subject.pods) == 1 and (permanent := [each for each in reasons if each.permanent]):
         return (permanent[0],)
-    counting_core = core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons)
-    if counting_core:
-        return tuple(counting_core)
-    if counting_only or cutoff.expired:
-        return ()
+    counted = tuple(core_by_counting(subject, reasons) or group_core_by_counting(subject, reasons) or ())
+    # Counting keeps all rules about evictions if it needs one.
+    is_minimal = counted and sum(each.kind in EVICTION_KINDS for each in counted) < 2
+    if is_minimal or counting_only or cutoff.expired:
+        return counted
     # Ask whether any plan places one of the subject's pods. Only a proven "no" has a core.
     snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
-    if placeable(snapshot, options, cluster).verdict is not Verdict.NO:
+    if not counted and placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()
+    search = CoreSearch(snapshot, reasons, options, cluster, cutoff, shows_witnesses=False)
     try:
-        core = CoreSearch(snapshot, reasons, options, cluster, cutoff, shows_witnesses=False).run(reasons)
+        core = search.find_core(counted or None)
     except OutOfTime:
-        return ()
-    return core.reasons if core.proven else ()
+        return counted
+    return core.reasons if core.proven else counted
 
 
 def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step] | None:

@@ -37,6 +37,8 @@ if TYPE_CHECKING:
 
 EVICTION_KINDS = ("preemptionPolicy", "guard", "budget", "terminating")
 """Kinds of reasons that determine which running pods can be evicted."""
+NODE_PROPERTY_KINDS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity", "volumeReach")
+"""Kinds of reasons that exclude a node whatever runs on it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -159,10 +161,18 @@ def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason
 
 
 def _minimal_cover(masks: list[tuple[Reason, Bools]]) -> list[Reason]:
-    """Drop, in order, each reason whose nodes are all excluded by the remaining reasons too."""
+    """Drop, in order, each reason whose nodes are all excluded by the remaining reasons too.
+
+    Those that concern only nodes which the pod can never use go first, such as a DaemonSet's own host port.
+    """
+    unusable = np.any([mask for reason, mask in masks if reason.kind in NODE_PROPERTY_KINDS], axis=0)
+
+    def matters(reason: Reason, mask: Bools) -> bool:
+        return reason.kind in NODE_PROPERTY_KINDS or unusable.all() or bool((mask & ~unusable).any())
+
     n_excluding = np.sum([mask for _, mask in masks], axis=0)
     minimal = []
-    for reason, mask in masks:
+    for reason, mask in sorted(masks, key=lambda pair: matters(*pair)):
         if (n_excluding[mask] > 1).all():
             n_excluding -= mask
         else:

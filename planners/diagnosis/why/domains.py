@@ -16,7 +16,7 @@ import numpy as np
 
 from ....framework.dra.extended import device_backed_resources
 from ....framework.index.shortfalls import format_amount
-from .counting import excluded_nodes, fixed_pods_of
+from .counting import NODE_PROPERTY_KINDS, excluded_nodes, fixed_pods_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -27,9 +27,6 @@ if TYPE_CHECKING:
     from .reasons import Reason, Subject
 
 ANYWHERE = "(the whole cluster)"
-
-NODE_PROPERTY_KINDS = ("taint", "unschedulable", "nodeSelector", "nodeAffinity", "volumeReach")
-"""Kinds of reasons that exclude a node for the whole group, if they hold for all members."""
 
 
 def domain_counts(subject: Subject, core: Sequence[Reason]) -> list[dict[str, Any]]:
@@ -118,7 +115,9 @@ def group_core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[
     minimal = list(reasons)
     for reason in reasons:
         remaining = [item for item in minimal if item is not reason]
-        if counting_proof_of_group(subject, remaining) is not None:
+        # If not even one member fits, the size of the gang does not matter.
+        fits_none = not any(row["room"] for row in _counts(subject, remaining, ()))
+        if fits_none or counting_proof_of_group(subject, remaining) is not None:
             minimal = remaining
     return minimal
 
