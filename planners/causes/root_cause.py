@@ -252,22 +252,27 @@ def _unmatched(filters: PodFilters, plugin: FilterPlugin, nodes: Bools) -> Fact:
         if problem := unbound_claims(cluster, i, message, nodes) or next(unusable_objects(cluster, i), None):
             return problem
         if len(places := dict.fromkeys(location.selector for location in locations)) > 1:
-            return fact("separate-volumes", locations="; ".join(places))
+            return fact("separate-volumes", also=_immediate_class(cluster, i), locations="; ".join(places))
     objects = [item.what for item in shortfalls]
     return fact("filter", *objects, message=message) if objects else fact("message", message)
+
+
+def _immediate_class(cluster: Cluster, i: int) -> list[Fact]:
+    """Return the fact, if any, that a StorageClass chose the zone of one of a pod's volumes."""
+    classes = storage_of(cluster).classes
+    used = (class_of_volume(each.volume) for each in locations_of(cluster, i) if not each.is_node)
+    immediate = [
+        name for name in used if name in classes and classes[name].volume_binding_mode == "Immediate"
+    ]
+    return [fact("immediate-class", name) for name in immediate[:1]]
 
 
 def _unmatched_selector(cluster: Cluster, i: int, reaching: Bools, selected: Bools) -> Fact:
     """Return why a pod selects none of the nodes `reaching` its volumes, given the `selected` others."""
     selector, locations = selector_of(cluster, i), locations_of(cluster, i)
     if selected.any() and locations and not any(location.is_node for location in locations):
-        classes = storage_of(cluster).classes
-        immediate = [
-            fact("immediate-class", name)
-            for name in (class_of_volume(location.volume) for location in locations)
-            if name in classes and classes[name].volume_binding_mode == "Immediate"
-        ]
-        return fact("zone-conflict", also=immediate[:1], selector=selector, location=locations[0].selector)
+        also = _immediate_class(cluster, i)
+        return fact("zone-conflict", also=also, selector=selector, location=locations[0].selector)
     has_volumes = not reaching.all() and (locations or uses_unbound_claim(cluster, i))
     rule: FactRule = "selector-and-volumes" if has_volumes else "selector"
     places = [fact("volume-location", location=each.selector) for each in locations[:1] if selected.any()]

@@ -166,7 +166,7 @@ _VOLUMES: Final[_Words] = {
         "add such a node there, or recreate the claim, which loses its data",
     ),
     "immediate-class": (
-        "StorageClass {objects} chose that zone without regard to the pod (Immediate)",
+        "StorageClass {objects} chose the zone without regard to the pod (Immediate)",
         "give a new claim a class that has volumeBindingMode: WaitForFirstConsumer",
     ),
     "separate-volumes": (

@@ -61,16 +61,25 @@ def test_shared_read_write_once_disk_is_a_condition(mode, selector, may_hang):
     ) == may_hang
 
 
-def test_volume_outside_the_selected_zone_names_the_binding_mode():
-    term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["b"]}]}
+def zonal_claim(name, zone):
+    term = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}
     spec = {"accessModes": ["ReadWriteOnce"], "capacity": {"storage": "1Gi"}, "storageClassName": "disk"}
     spec |= {"nodeAffinity": {"required": {"nodeSelectorTerms": [term]}}}
-    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "v"}, "spec": spec}
-    bound = claim(volumeName="v")
-    bound["metadata"]["annotations"] = {"pv.kubernetes.io/bind-completed": "yes"}
+    volume = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": name}, "spec": spec}
+    metadata = {"name": name, "annotations": {"pv.kubernetes.io/bind-completed": "yes"}}
+    return volume, claim(volumeName=name) | {"metadata": metadata}
+
+
+LOGS = {"name": "logs", "persistentVolumeClaim": {"claimName": "logs"}}
+
+
+@pytest.mark.parametrize(
+    "spec", [{"volumes": VOLUMES, "nodeSelector": {"pool": "db"}}, {"volumes": [*VOLUMES, LOGS]}]
+)
+def test_volume_in_the_wrong_zone_names_the_binding_mode(spec):
     nodes = [node("n1", pool="db", **{ZONE: "a"}), node("n2", **{ZONE: "b"})]
-    pod = bare_pod("db", 100, volumes=VOLUMES, nodeSelector={"pool": "db"})
-    snapshot = snapshot_of([*nodes, disk_class(mode="Immediate"), volume, bound, pod])
+    claims = (*zonal_claim("data", "b"), *zonal_claim("logs", "a"))
+    snapshot = snapshot_of([*nodes, disk_class(mode="Immediate"), *claims, bare_pod("db", 100, **spec)])
     [cause] = ks.pending(snapshot, workers=1).summary.causes
     assert f"{ZONE}=b" in cause.text
     assert "WaitForFirstConsumer" in cause.remedy

@@ -35,6 +35,41 @@ def test_conflict_replaces_a_shortage_that_preemption_would_lift():
     assert "held by default/low" not in text
 
 
+def conflict_kinds(*objects):
+    [cause] = explained(*objects)[0].causes
+    return sorted(each.kind for each in cause.conflict)
+
+
+def test_conflict_omits_a_rule_that_concerns_only_unselected_nodes():
+    nodes = node("a").label(pool="x"), node("b")
+    running = pod("full").req(cpu="4").on("a"), pod("agent").host_port(9100).on("b")
+    assert conflict_kinds(*nodes, *running, WEB.host_port(9100).select(pool="x")) == [
+        "nodeSelector",
+        "request",
+    ]
+
+
+def test_conflict_omits_the_size_of_a_gang_of_which_no_member_fits():
+    members = pod("worker").req(cpu="5").member("g").times(2)
+    assert conflict_kinds(node("a"), node("b"), group("g", gang=2), members) == ["request"]
+
+
+def test_conflict_omits_the_rules_on_evictions_that_it_does_not_need():
+    running = (
+        pod(name).label(app=name).req(cpu=cpu).guard(9).on("a") for name, cpu in [("db", "3"), ("x", "0")]
+    )
+    budgets = (budget(name, {"app": name}, allowed=0) for name in ("db", "x"))
+    [cause] = explained(node("a"), *running, *budgets, WEB.req(cpu="2").priority(5))[0].causes
+    assert [each.object for each in cause.conflict if each.kind == "budget"] == [
+        "PodDisruptionBudget default/db"
+    ]
+
+
+def test_request_that_no_step_lowers_gets_advice():
+    _, text = explained(node("a").offer({"example.com/gpu": "1"}), pod("p").req({"example.com/gpu": "2"}))
+    assert "check (unconfirmed): lower the request, or add a larger node" in text
+
+
 def test_classes_with_one_filter_cause_are_divided_by_their_conflicts():
     summary, _ = explained(*FULL_ZONE, WEB.never().times(2), SPREAD_WEB.named("edge"))
     assert [(len(each.pods), each.fact.rule) for each in summary.causes] == [(2, "shortage"), (1, "conflict")]
