@@ -55,7 +55,9 @@ LOSSES: Final = {
 }
 """The consequence of each of `suggest`'s steps that drops a rule."""
 OUTAGE: Final = "the workload is down until a new pod is ready"
-"""The consequence of a rollout in which all old pods may leave first. It passes, and drops no rule."""
+"""The consequence of a rollout or move that stops all ready pods first. It passes, and drops no rule."""
+MANAGED_COST: Final = 4
+"""What a change's rank adds to its cost if only the manager of its object keeps it from being confirmed."""
 
 
 class RankedStep(Protocol):

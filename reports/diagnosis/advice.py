@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ...models.fix_ranking import Concession, concession_of
+from ...models.fix_ranking import MANAGED_COST, Concession, Rank, concession_of, rank_of
 from ...models.inputs.step_costs import ADD_NODE, MOVE, REPAIR
 from ...models.pending import Fix, Manager, PendingCause, Stall, SuggestedStep
 from ...models.plan_model import VerdictCondition
@@ -36,10 +36,15 @@ def _drops_rule(fix: Fix) -> bool:
 
 
 def _managed_change_is_best(cause: PendingCause) -> bool:
-    """Whether the unconfirmed change works, and there is no fix, or only it keeps all rules."""
+    """Whether the unconfirmed change works, and ranks before any fix."""
     if not ((change := cause.unconfirmed) and change.works):
         return False
-    return not cause.fixes or (_drops_rule(cause.fixes[0]) and not _drops_rule(change))
+
+    def rank(fix: Fix) -> Rank:
+        own = rank_of(fix.steps, is_partial=fix.places < len(cause.pods))
+        return own._replace(cost=own.cost + MANAGED_COST * (fix is change))
+
+    return not cause.fixes or rank(change) < rank(cause.fixes[0])
 
 
 def best_changes(cause: PendingCause) -> Sequence[Fix]:
@@ -62,7 +67,7 @@ def command_lines(fixes: Sequence[Fix | DrainFix], max_lines: int | None = None)
 def doubt_text(fix: Fix) -> str:
     """Say why a change is no fix; empty if no reason is known."""
     if fix.manager and fix.works:
-        return _manager_text(fix.manager)
+        return _manager_text(fix.manager, fix.steps)
     if fix.stalls or not fix.needs_plan:
         return stalls_text(fix.stalls)
     if all(step.kind == MOVE for step in fix.steps):
@@ -70,7 +75,9 @@ def doubt_text(fix: Fix) -> str:
     return "kube-scheduler does not find that plan for the edited objects"
 
 
-def _manager_text(manager: Manager) -> str:
+def _manager_text(manager: Manager, steps: Iterable[SuggestedStep]) -> str:
+    if manager.reason == "owned" and all(step.object == manager.object for step in steps):
+        return "its controller is not modelled"
     return {
         "owned": f"make the change in the owner, {manager.object}, which may undo a direct edit",
         "queued": f"{manager.object} is queued, and may have to be submitted again",
@@ -87,7 +94,11 @@ def loss_texts(steps: Iterable[SuggestedStep]) -> list[str]:
 
 def drain_fix_lines(fixes: Sequence[DrainFix]) -> list[str]:
     """Return a line for each fix of a drain."""
-    checks = [f"{CHECK}: {_drain_fix_text(f)}; but {_manager_text(f.manager)}" for f in fixes if f.manager]
+    checks = [
+        f"{CHECK}: {_drain_fix_text(fix)}; but {_manager_text(fix.manager, fix.steps)}"
+        for fix in fixes
+        if fix.manager
+    ]
     return _fix_lines(_drain_fix_text(fix) for fix in fixes if not fix.manager) + checks
 
 

@@ -69,7 +69,7 @@ class FewestMoves:
             steps: tuple[Step, ...] = ()
             while fewer := self._search(len(steps) * self._move_cost or cost, admits_all=admits_all):
                 steps = fewer
-            if not steps:
+            if not 0 < sum(step.cost for step in steps) < cost:
                 break
             if (trial := self._trials.run(steps)).outcome is TrialOutcome.HELPS:
                 return trial
@@ -99,8 +99,8 @@ class FewestMoves:
         best = state.incumbent.best
         placed = {cluster.pods[i].key for i in best.placed}
         if placed >= self._plan.placed().keys() and placed & self._subject.keys:
-            moved = (step.pod for step in best.moves if isinstance(step, Mark))
-            return tuple(replace(move_step(cluster, v), cost=self._move_cost) for v in moved)
+            steps = (move_step(cluster, move.pod) for move in best.moves if isinstance(move, Mark))
+            return tuple(replace(step, cost=step.units * self._move_cost) for step in steps)
         if self._proves_too_few_pods(search):
             self.min_cost = inf if max_moves is None else (max_moves + 1) * self._move_cost
         return ()

@@ -11,10 +11,13 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ....framework.cycle.runtime import framework_for
+from ....framework.index.caches import Dependency, cached
 from ....framework.planning.moves.batches import move_all
 from ....framework.planning.moves.moving import move_cluster_from
+from ....framework.planning.moves.ready_replicas import ReadyReplicas
 from ....framework.planning.packing import first_node
 from ....framework.state.state import State
+from ....models.fix_ranking import OUTAGE
 from ....models.inputs import step_costs
 from ....models.inputs.changes import DeletePod
 from ....models.moves import MoveOptions
@@ -58,18 +61,25 @@ def move_steps(inputs: StepInputs) -> Iterator[Step]:
 
 def move_step(cluster: Cluster, v: int, level: int = 1) -> Step:
     """Return the step that moves pod v."""
-    info = cluster.pods[v]
+    info, has_outage = cluster.pods[v], v in _only_replicas(cluster)
     return Step(
         kind=step_costs.MOVE,
         object=f"Pod {info.key}",
         text=f"move it from {cluster.node_names[info.initial_node]} to another node",
         series=step_costs.MOVE,
+        units=2 if has_outage else 1,
         level=level,
         change=DeletePod(f"pod/{info.key}", evict=True),
         may_harm=True,
         may_harm_subject=True,
         moved_pod=info.key,
+        drawback=OUTAGE if has_outage else None,
     )
+
+
+@cached(Dependency.SNAPSHOT)
+def _only_replicas(cluster: Cluster) -> frozenset[int]:
+    return frozenset(ReadyReplicas(cluster, {v: v for v in cluster.bound}).only_replicas)
 
 
 def _blocking_pods(
@@ -77,7 +87,8 @@ def _blocking_pods(
 ) -> list[int]:
     """Return the pods on some nodes whose removal frees enough capacity for pod i, smallest first.
 
-    With `costs`, assume that its steps also lower the requests and force-delete terminating pods.
+    A workload's only replica comes last. With `costs`, assume that its steps also lower the requests and
+    force-delete terminating pods.
     """
     request = np.array(cluster.pods[i].request)[:, None]
     # By resource and node, the amount by which the request exceeds the free capacity.
@@ -99,7 +110,8 @@ def _blocking_pods(
         and not info.terminating
         and (np.asarray(cluster.usage[info.index]) >= shortage[:, info.initial_node]).all()
     )
-    return [info.index for info in sorted(sufficient, key=lambda info: tuple(info.request))[:_MAX_EXAMINED]]
+    ranked = sorted(sufficient, key=lambda info: (info.index in _only_replicas(cluster), *info.request))
+    return [info.index for info in ranked[:_MAX_EXAMINED]]
 
 
 def _has_capacity_elsewhere(cluster: Cluster, state: State, v: int) -> bool:

@@ -26,6 +26,7 @@ from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
 from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
+from ....models.fix_ranking import MANAGED_COST
 from ....models.progress import ignore_progress
 from ....models.results.suggest import SuggestDocument, Suggestion, Suggestions
 from ....solver.api import solve_greedy_round, solve_round
@@ -339,13 +340,13 @@ class SuggestQuestion:
             is_partial = bool(tried and self.confirmation and tried.places < len(self.confirmation.pods))
             rank = inputs.rank(steps, falls_short=not (tried and tried.works), is_partial=is_partial)
             # A step that only lets the rollout complete counts for the class, but not for the cost.
-            ranks[trial] = rank._replace(cost=trial.cost)
+            ranks[trial] = rank._replace(cost=trial.cost + MANAGED_COST * bool(tried and tried.manager))
 
         def order(trial: StepTrial) -> tuple[object, ...]:
             rank, tried = ranks[trial], self.tried.get(trial)
             full_cost = sum(step.cost for step in (tried or trial).steps)
             ties = full_cost, inputs.rank(trial.steps), len(commands[trial])
-            return rank.falls_short, rank.drops_rule, bool(tried and tried.manager), rank, ties
+            return rank, bool(tried and tried.manager), ties
 
         def is_needless(trial: StepTrial, better: StepTrial) -> bool:
             has_same_series = levels_of(trial.steps).keys() == levels_of(better.steps).keys()

@@ -156,7 +156,7 @@ def test_budget_of_an_unknown_operator_gets_its_numbers_and_an_edit_of_the_owner
 
 
 @pytest.mark.slow
-def test_confirmed_fix_precedes_a_cheaper_unconfirmed_change():
+def test_confirmed_fix_precedes_a_slightly_cheaper_unconfirmed_change():
     snapshot = snapshot_of([*NODES, *replica_set("web", ["a", "b", None], OWNED, cpu="2500m")])
     text = str(ks.pending(snapshot, **SEARCH))
     assert text.index("fix: add a node") < text.index("check (unconfirmed): request")
@@ -164,12 +164,14 @@ def test_confirmed_fix_precedes_a_cheaper_unconfirmed_change():
     assert [bool(each.fix.manager) for each in answer.suggestions] == [False, True]
 
 
-@pytest.mark.parametrize("loss, first", [(None, "fix:"), ("a rule is gone", "check")])
-def test_managed_change_precedes_only_a_fix_that_drops_a_rule(loss, first):
-    def fix(loss=None, **fields):
-        step = SuggestedStep(kind="other", object="", text="edit", cost=1, loss=loss)
+@pytest.mark.parametrize(
+    "loss, cost, first", [(None, 5, "fix:"), (None, 6, "check"), ("a rule is gone", 1, "check")]
+)
+def test_managed_change_precedes_a_fix_that_drops_a_rule_or_costs_much_more(loss, cost, first):
+    def fix(loss=None, cost=1, **fields):
+        step = SuggestedStep(kind="other", object="", text="edit", cost=cost, loss=loss)
         return Fix(subject="Pod ml/web", steps=(step,), places=1, **fields)
 
     managed = fix(manager=Manager(object="Shop ml/main", reason="owned"))
-    cause = PendingCause(kind="capacity", pods=("ml/web",), fixes=(fix(loss),), unconfirmed=managed)
+    cause = PendingCause(kind="capacity", pods=("ml/web",), fixes=(fix(loss, cost),), unconfirmed=managed)
     assert advice_lines(cause, 1)[0].startswith(first)

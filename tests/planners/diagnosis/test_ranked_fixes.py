@@ -61,6 +61,22 @@ def test_repaired_node_ends_its_terminating_pods_without_a_command():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    "other_owner, order, loss",
+    [("logs", ["move", "request", "addNode"], None), ("db", ["request", "move", "addNode"], OUTAGE)],
+)
+def test_move_of_an_only_replica_names_its_outage_and_ranks_lower(other_owner, order, loss):
+    running = [
+        dumps.pod("shop/logs-0", "a", owner="logs", cpu="1500m"),
+        dumps.pod("shop/other-0", "b", owner=other_owner, cpu="2500m"),
+    ]
+    objects = [dumps.node("a"), dumps.node("b"), *running, dumps.pod("shop/web-0", cpu="3")]
+    fixes = common_fixes(snapshot_of(objects))
+    assert kinds(fixes) == order
+    assert fixes[order.index("move")].steps[0].loss == loss
+
+
+@pytest.mark.slow
 def test_move_cordons_the_node_that_would_be_taken_again():
     term = {"topologyKey": ZONE, "labelSelector": {"matchLabels": {"app": "web"}}}
     spec = {
@@ -69,8 +85,7 @@ def test_move_cordons_the_node_that_would_be_taken_again():
     }
     nodes = [dumps.node("a", cpu="5"), dumps.node("b1", zone="b"), dumps.node("b2", zone="b")]
     pods = [dumps.pod("shop/web-0", "a", **spec), dumps.pod("shop/web-1", **spec)]
-    fix = common_fixes(snapshot_of([*nodes, *pods]))[0]
-    assert kinds([fix]) == ["move"]
+    [fix] = (each for each in common_fixes(snapshot_of([*nodes, *pods])) if kinds([each]) == ["move"])
     assert (fix.kubectl[0], fix.kubectl[-1]) == ("kubectl cordon a", "kubectl uncordon a")
 
 
@@ -133,6 +148,7 @@ def test_priority_of_a_daemon_precedes_a_move_and_whole_fixes_precede_partial_on
         agents[-1]["metadata"]["ownerReferences"][0] |= {"kind": "DaemonSet", "uid": "uid-DaemonSet-agent"}
     owner = dumps.workload("DaemonSet", "ml/agent", reports=len(hosts), template=dumps.pod_spec("1"))
     nodes = [*map(dumps.node, hosts), dumps.node("spare", cpu="8")]
+    web.append(dumps.pod("ml/web-spare", "spare"))
     [cause] = ks.pending(snapshot_of([*nodes, owner, *web, *agents]), **SEARCH).summary.causes
     assert kinds(cause.fixes) == order
 
