@@ -30,6 +30,7 @@ from ....models.kubernetes.kueue import QUEUE
 from ....models.kubernetes.volcano import TASK, VolcanoJob, VolcanoQueue
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
 from ....models.lifecycle.node_states import faults_of, is_down
+from ....models.lifecycle.owners import is_built_in
 from .change_sets import difference
 from .gang_fields import resized_source, volcano_job
 from .managers import Managers
@@ -413,7 +414,11 @@ def _manual_lines(
     elif QUEUE in pod.metadata.labels:
         yield f"# if Kueue refuses this edit, delete {workload} and create it again"
     task = pod.metadata.labels.get(TASK)
-    start = f"# in {f'task {_escape(task)}' if task else 'the pod template'} of {workload},"
+    # An operator may build its pods from any fields.
+    owner, controller = owner_of(snapshot, pod), pod.metadata.controller
+    known = owner.workload if owner else controller if controller and is_built_in(controller) else None
+    part = "template" if known and workload == _escape(f"{known.kind}/{known.name}") else "settings"
+    start = f"# in {f'task {_escape(task)}' if task else f'the pod {part}'} of {workload},"
     for container, amounts in requests.items():
         values = " and ".join(f"{_escape(amount)} {_escape(name)}" for name, amount in amounts.items())
         yield f"{start} let container {_name(container)} request {values}"

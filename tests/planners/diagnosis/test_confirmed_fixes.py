@@ -103,7 +103,7 @@ def test_explain_calls_the_edit_of_an_owned_workload_unconfirmed():
     result = ks.pending(snapshot_of([*NODES, *replica_set("web", [None], OWNED, cpu="5")]), **SEARCH)
     assert not result.summary.causes[0].fixes
     assert "check (unconfirmed): request 4 cpu" in str(result)
-    assert "in the pod template of Shop/main" in str(result)
+    assert "in the pod settings of Shop/main" in str(result)
 
 
 @pytest.mark.parametrize(
