@@ -105,7 +105,8 @@ class Guards:
             victims = self._victims(priority, priority)
             guarded = sorted(self._victims(priority, np.iinfo(np.int32).max) - victims)
             pods = np.array(guarded, dtype=np.int64)
-            self._guarded_by_priority[priority] = victims.union(guarded), pods, self._state.node_of[pods]
+            nodes = self._state.node_of[pods].astype(np.int64)
+            self._guarded_by_priority[priority] = victims.union(guarded), pods, nodes
         return self._guarded_by_priority[priority]
 
     def _victims(self, priority: int, guard: int) -> frozenset[int]:
