@@ -114,6 +114,11 @@ class ColumnGeneration(RelaxedMethod):
         *given, cost = self._problem.costs(tier)
         return has_time and (not relaxation.has_first_bound(given) or relaxation.lags_behind(given, cost))
 
+    def can_still_improve_plan(self, tier: int) -> bool:
+        """Whether the tier lacks the first dual values, which guide local search."""
+        relaxation = self._problem.relaxation(tier)
+        return relaxation is None or not relaxation.has_first_bound(self._problem.costs(tier)[:-1])
+
     def run(self, tier: int, deadline: Deadline) -> bool:
         """Generate columns."""
         problem = self._problem
@@ -238,6 +243,10 @@ class IntegerProgram(RelaxedMethod):
         if self._turns[self.state.costs[:tier]] or any(self.state.gaps()[:tier]):
             return False
         return self._relaxation(tier).integer_programs.has_gangs and self._size(tier) <= _SMALL_FORM
+
+    def can_still_improve_plan(self, tier: int) -> bool:
+        """Whether the time suffices for its first LP."""
+        return self.state.deadline.remaining >= self.first_budget(tier)
 
     def first_budget(self, tier: int) -> float:
         """Return enough time for the first LP: a turn does not continue the previous one."""

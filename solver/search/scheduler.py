@@ -41,6 +41,8 @@ _IDLE_WEIGHT: Final = 1e-3
 # In this last share of the time limit, urgent turns that look ahead no longer wait for the focus, unless
 # greedy still has a core.
 _LAST_SHARE: Final = 1 / 3
+# In this last share of it, a search whose bounds can still rise afterwards works on its plan.
+_PLAN_SHARE: Final = 0.15
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -80,6 +82,10 @@ class Method(ABC):
     def is_urgent(self, tier: int) -> bool:
         """Whether its next turn on a tier goes first, because it is cheap or often ends the search."""
         return False
+
+    def can_still_improve_plan(self, tier: int) -> bool:
+        """Whether a turn on a tier may give a better plan although the search is about to end."""
+        return True
 
     def first_budget(self, tier: int) -> float:
         """Return the seconds of its first turn on a tier."""
@@ -127,16 +133,20 @@ def schedule(
     threads: int = 1,
     audit: Callable[[], None] = lambda: None,
     baseline: Baseline | None = None,
+    *,
+    ends_with_plans: bool = False,
 ) -> None:
     """Run methods until all tiers are closed, none can gain, or the time is up.
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
+    With `ends_with_plans`, the last turns go to the methods that can still improve the plan.
     """
     for method in methods:
         method.restart()
     with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
-        _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline).run()
+        plan_seconds = _PLAN_SHARE * state.options.time_limit if ends_with_plans else 0.0
+        _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline, plan_seconds).run()
 
 
 @contextmanager
@@ -167,8 +177,9 @@ class _Scheduler:
         threads: int,
         audit: Callable[[], None],
         baseline: Baseline | None,
+        plan_seconds: float,
     ) -> None:
-        self._audit, self._baseline = audit, baseline
+        self._audit, self._baseline, self._plan_seconds = audit, baseline, plan_seconds
         self._withdrawn = state.incumbent.withdrawn
         self._state = state
         self._methods = methods
@@ -256,6 +267,8 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
+        if self._state.deadline.at - now < self._plan_seconds:
+            bids = [bid for bid in bids if self._methods[bid.rank].can_still_improve_plan(bid.tier)] or bids
         _, rank, tier, wanted_seconds = min(bids)
         method = self._methods[rank]
         if len(tiers) > 1:

@@ -176,12 +176,14 @@ class RoundSearch:
 
     def _search(self) -> None:
         """Run the methods up to each horizon in turn, as if that were the time limit."""
-        state, methods = self.state, self.methods()
+        state, methods, workers = self.state, self.methods(), self.options.workers
         for seconds in self._horizons():
             self._horizon = Deadline(self.start + seconds)
             state.options = replace(self.options, time_limit=min(seconds, self.options.time_limit))
             self._end_by(Deadline(self.start + self.options.time_limit))
-            schedule(state, methods, self.options.workers, self._check_bounds, self._greedy)
+            schedule(
+                state, methods, workers, self._check_bounds, self._greedy, ends_with_plans=state.is_large
+            )
             state.commit_candidate()
             if state.interrupted or not any(state.gaps()):
                 return

@@ -38,9 +38,9 @@ class FakeSearch(SearchState):
     def gaps(self):
         return self.open_gaps
 
-    def run(self, *kinds, baseline=None):
+    def run(self, *kinds, **options):
         with use_clock(lambda: self.now):
-            schedule(self, [kind(self) for kind in kinds], baseline=baseline)
+            schedule(self, [kind(self) for kind in kinds], **options)
         return self
 
     def seconds(self):
@@ -104,6 +104,27 @@ class Late(Idle):
 
     def finish_turn(self, tier):
         raise OutOfTime
+
+
+class Bounding(Gaining):
+    name = "bounding"
+
+    def can_still_improve_plan(self, tier):
+        return False
+
+
+@pytest.mark.parametrize(
+    "kinds, ends_with_plans, last_methods",
+    [
+        ((Bounding, Idle), True, {"idle"}),
+        ((Bounding, Idle), False, {"bounding", "idle"}),
+        ((Bounding, Exhausted), True, {"bounding"}),
+    ],
+)
+def test_last_turns_go_to_the_plan_if_a_method_can_improve_it(kinds, ends_with_plans, last_methods):
+    turns = FakeSearch(500).run(*kinds, ends_with_plans=ends_with_plans).turns
+    names = {name for start, name, _, _ in turns if start > 0.85 * LIMIT} or {turns[-1][1]}
+    assert names == last_methods
 
 
 def test_tiers_get_their_turns_from_the_top_and_every_method_tries_each():
