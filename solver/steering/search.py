@@ -1,8 +1,8 @@
 """Search the steered runs of a round.
 
 The ordinary search gives the bounds, since every steered run is an admissible plan. Its plan is the first
-guide. The best plan without evictions is the second, for the pods that cannot preempt. The best run is then
-improved one priority at a time (`levels`), and finally by random changes to the whole run.
+guide. The best plan without evictions is the second, for the pods that cannot preempt. Each guide steers a
+whole run. The best of those is improved one priority at a time (`levels`), and finally by random changes.
 """
 
 from __future__ import annotations
@@ -127,14 +127,14 @@ class RunSearch:
             return
         cluster, guides = self._cluster, [Guide.of(plan) for plan in plans]
         guides[1:1] = self._guides_without_evictions(guides[0])
-        ideal = evaluate_outcome(cluster, plans[0], self._options.prefer)
-        levels = LevelSearch(cluster, guides, ideal, self._options.prefer, self._random)
-        self.offer(levels.best_run(Guide.of(self._current), self._deadline, self.run_seconds))
         # The pods of a lower priority can free devices for a higher one, which only a whole run shows.
         for guide in guides if len(cluster.levels) > 1 else ():
             self._try(guide, units_by_priority(cluster, guide.nodes))
             if guide is not guides[0]:
                 self._try_by_level(guide)
+        ideal = evaluate_outcome(cluster, plans[0], self._options.prefer)
+        levels = LevelSearch(cluster, guides, ideal, self._options.prefer, self._random)
+        self.offer(levels.best_run(Guide.of(self._current), self._deadline, self.run_seconds))
         n_failures = 0
         while n_failures < _PATIENCE_PER_POD * len(cluster.pending) and not self._is_over:
             n_failures = 0 if self._try_random_change() else n_failures + 1
