@@ -78,6 +78,7 @@ def measure(name: str, seconds: float) -> dict[str, Any]:
         **{label: plan.tiers[k].value for label, plan in plans.items()},
         "bound": full.tiers[k].bound,
         "running": " / ".join(f"{n_running(comparison, plan):,}" for plan in plans.values()),
+        "proven": f"{sum(tier.proven for tier in full.tiers)} of {len(full.tiers)}",
         "time": full.stats.wall_seconds,
     }
 
@@ -113,6 +114,7 @@ without reading the input.""",
             Column("kube-scheduler's rights", "{equal:,}"),
             Column("full rights (bound)", "{full:,} ({bound:,})"),
             Column("running", "{running}"),
+            Column("tiers proven", "{proven}"),
             Column("time, s", "{time:.0f} of {seconds:g}"),
         ),
     )
