@@ -16,7 +16,7 @@ from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.instances.manifests import snapshot_of
-from kubestow.models.fix_ranking import LOSSES, rank_of
+from kubestow.models.fix_ranking import LOSSES, OUTAGE, rank_of
 from kubestow.models.inputs.step_costs import DEFAULT_COSTS, StepCosts
 
 REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
@@ -171,9 +171,10 @@ KINDS_BY_FAMILY = {
 
 
 def concession_and_cost(edits):
-    rank = rank_of(
-        [SimpleNamespace(kind=k, cost=DEFAULT_COSTS[k], loss=LOSSES.get(k), supplies=False) for k, _ in edits]
-    )
+    # The pod that may move is its workload's only replica.
+    costs, losses = DEFAULT_COSTS | {"move": 2 * DEFAULT_COSTS["move"]}, LOSSES | {"move": OUTAGE}
+    steps = [SimpleNamespace(kind=k, cost=costs[k], loss=losses.get(k), supplies=False) for k, _ in edits]
+    rank = rank_of(steps)
     return rank.concession, rank.cost
 
 
