@@ -141,7 +141,7 @@ def _needs_lower_pod(cluster: Cluster, i: int, node: int) -> bool:
     return bool(is_removed.any()) and any(ids[node] not in ids[nodes[~is_removed]] for ids in domains)
 
 
-@cached(Dependency.PODS)
+@cached(Dependency.STRUCTURE)
 def _bound_by_count_class(cluster: Cluster) -> dict[int, Ints]:
     """Return the node and priority of each running pod."""
     rows = defaultdict(list)
