@@ -48,13 +48,13 @@ def details_of(
 
     `only` names the filters to blame, if a conflict has shown that others do not matter.
     """
-    if (narrowed := _narrowed(state, i, among, only)) is None:
+    if (filters := filters_of(state, i, among)) is None or not filters.eligible.any():
         return None
-    filters, plugin, nodes = narrowed
+    plugin, nodes = filters.last_transient(filters.eligible, only)
     if plugin is not None:
-        return _filter_details(filters, plugin, nodes, key_of, among)
+        return _filter_details(filters, plugin, nodes, key_of)
     details = CauseDetails(pod=key_of(i), candidates=int(nodes.sum()))
-    if stuck := stuck_member(state, i, nodes, among):
+    if stuck := stuck_member(state, i, nodes, filters.among):
         details = _member_details(stuck, key_of) or details
     sizes = (_gang_size(state, i, nodes, of(state.cluster, i)) for of in (job_of, group_of))
     return details.model_copy(update={"gang": next(filter(None, sizes), None)})
@@ -63,9 +63,10 @@ def details_of(
 def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDetails | None:
     """Return why a member fails beside the others, preferably on a node that other workloads fill."""
     state, pods, group = stuck.state, stuck.state.cluster.pods, group_of(stuck.state.cluster, stuck.pod)
-    if group is None or (narrowed := _narrowed(state, stuck.pod, stuck.nodes)) is None:
+    filters = filters_of(state, stuck.pod, stuck.nodes)
+    if group is None or filters is None or not filters.eligible.any():
         return None
-    filters, plugin, nodes = narrowed
+    plugin, nodes = filters.last_transient(filters.eligible)
     if plugin is None:
         return None
     others = set(_pods_on(state, nodes)).difference(group.members)
@@ -75,7 +76,7 @@ def _member_details(stuck: StuckMember, key_of: Callable[[int], str]) -> CauseDe
     shared = np.isin(np.arange(len(nodes)), state.node_of[strangers])
     unused = nodes & ~np.isin(np.arange(len(nodes)), state.node_of[list(group.members)])
     focus = next(each for each in (shared & unused, shared, unused, nodes) if each.any())
-    details = _filter_details(filters, plugin, nodes, key_of, stuck.nodes, focus)
+    details = _filter_details(filters, plugin, nodes, key_of, focus)
     ties = [fact("gang-claim", claim=tie.claims, location=tie.location)] if (tie := filters.tie) else []
     return details.model_copy(update={"beside": stuck.beside, "facts": (*ties, *details.facts)})
 
@@ -85,7 +86,6 @@ def _filter_details(
     plugin: FilterPlugin,
     rejected: Bools,
     key_of: Callable[[int], str],
-    among: Bools | None,
     focus: Bools | None = None,
 ) -> CauseDetails:
     """Return the numbers of a filter that has `rejected` the last nodes, on the nearest one in `focus`."""
@@ -104,8 +104,7 @@ def _filter_details(
     elif plugin.name == names.DYNAMIC_RESOURCES:
         n, amounts, usage = nearest_by_devices(state, i, nodes)
         if amounts and not amounts[0].allocatable and focus is None:  # the nodes that have some are full too
-            eligible = filters.suitable & filters.tolerated & (True if among is None else among)
-            nodes = eligible & ~filters.passing(plugin, eligible)
+            nodes = filters.eligible & ~filters.passing(plugin, filters.eligible)
             n, amounts, usage = nearest_by_devices(state, i, nodes)
         facts = device_facts(state, i, rejected)
     else:
@@ -119,20 +118,9 @@ def _filter_details(
         nearest=_rejection(filters, plugin, n),
         amounts=tuple(amounts),
         holders=_holders(state, i, usage, amounts, key_of),
-        second=second
-        or _second_rule(filters, plugin, ~rejected if among is None else among & ~rejected, key_of),
+        second=second or _second_rule(filters, plugin, filters.among & ~rejected, key_of),
         facts=facts,
     )
-
-
-def _narrowed(
-    state: State, i: int, among: Bools | None, only: Container[str | None] | None = None
-) -> tuple[PodFilters, FilterPlugin | None, Bools] | None:
-    """Return a pod's filters and their `last_transient`; None if it has no eligible node."""
-    if (filters := filters_of(state, i)) is None:
-        return None
-    eligible = filters.suitable & filters.tolerated & (True if among is None else among)
-    return (filters, *filters.last_transient(eligible, only)) if eligible.any() else None
 
 
 def _rejection(filters: PodFilters, plugin: FilterPlugin, n: int) -> Rejection:
@@ -272,7 +260,7 @@ def _second_rule(
         others = others & filters.suitable
     if not (nodes := filters.passing(plugin, others)).any():
         return None
-    plugins = [each for each in (*filters.order.permanent, *filters.order.transient) if each is not plugin]
+    plugins = [each for each in (*filters.permanent, *filters.transient) if each is not plugin]
     rejects = np.array([nodes & ~filters.passing(each, nodes) for each in plugins] or [nodes & False])
     counts = rejects.sum(axis=0)
     if not counts.any():
@@ -337,10 +325,10 @@ def no_preemption(state: State, details: CauseDetails) -> NoPreemption | None:
     It is None if nobody would expect preemption, as in a cluster without priorities.
     """
     cluster, i = state.cluster, state.cluster.pod_index[details.pod]
-    info, narrowed = cluster.pods[i], _narrowed(state, i, None)
-    if narrowed is None or cluster.snapshot.limits or info.pod.spec.queueing or group_of(cluster, i):
+    info, filters = cluster.pods[i], filters_of(state, i)
+    if filters is None or cluster.snapshot.limits or info.pod.spec.queueing or group_of(cluster, i):
         return None
-    nodes, demand = narrowed[2], np.array(info.request)
+    nodes, demand = filters.last_transient(filters.eligible)[1], np.array(info.request)
     lower: dict[int, list[int]] = defaultdict(list)
     for j in _pods_on(state, nodes):
         if cluster.pods[j].priority < info.priority:

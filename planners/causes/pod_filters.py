@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
-from ...framework.index.caches import Dependency, cached, recently_used
+from ...framework.index.caches import Dependency, cached
 from ...framework.plugins import FACTORIES, StaticFilter
 from .claims import tie_of
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Hashable
+    from collections.abc import Container
 
     from ...framework.cycle.cycle_state import CycleState
     from ...framework.definitions.arrays import Bools
@@ -34,29 +34,6 @@ _OTHER_STATIC_FILTERS: Final = tuple(
 PERMANENT_FILTERS: Final = (*VOLUME_FILTERS, *_OTHER_STATIC_FILTERS, *TAINT_FILTERS)
 _ORDER: Final = (*PERMANENT_FILTERS, names.NODE_RESOURCES_FIT)
 _RULES_BETWEEN_PODS: Final = (names.NODE_PORTS, names.INTER_POD_AFFINITY)
-_MAX_STATIC_RESULTS: Final = 256
-
-
-class FilterOrder:
-    """Some filters, sorted and divided by their kind.
-
-    Attributes
-    ----------
-    permanent, transient : list of FilterPlugin
-        Those of `PERMANENT_FILTERS`, and the others.
-    static, stateful : list of FilterPlugin
-        The permanent filters whose PreFilter data is their array of verdicts, and the other permanent ones.
-    """
-
-    def __init__(self, plugins: tuple[FilterPlugin, ...]) -> None:
-        ordered = sorted(plugins, key=_rank)
-        self.names = {plugin.name for plugin in plugins}
-        self.permanent = [plugin for plugin in ordered if plugin.name in PERMANENT_FILTERS]
-        self.transient = [plugin for plugin in ordered if plugin not in self.permanent]
-        self.static: list[FilterPlugin] = [
-            plugin for plugin in self.permanent if isinstance(plugin, StaticFilter)
-        ]
-        self.stateful = [plugin for plugin in self.permanent if plugin not in self.static]
 
 
 class PodFilters:
@@ -66,27 +43,29 @@ class PodFilters:
     ----------
     data : dict
         The PreFilter result of each filter.
-    suitable, tolerated : bool[N]
-        The nodes that pass the permanent filters other than `TAINT_FILTERS`, and those that pass the latter.
+    permanent, transient : list of FilterPlugin
+        Those of `PERMANENT_FILTERS`, and the others.
+    among : bool[N]
+        The nodes to consider. For the replacement of a moved pod, those that are not being emptied.
+    suitable, eligible : bool[N]
+        Those of them that pass the permanent filters other than `TAINT_FILTERS`, and those that pass all.
     tie : Tie or None
         The shared claims that confine the pod. No node outside them is `suitable`.
     """
 
-    def __init__(self, state: State, pod: int, cycle: CycleState) -> None:
+    def __init__(self, state: State, pod: int, cycle: CycleState, among: Bools | None = None) -> None:
         self.state, self.pod = state, pod
         self.data = dict(cycle.active_filters)
-        self.order = _order_of(state.cluster, tuple(self.data))
+        self.names, self.permanent, self.transient = _order_of(state.cluster, tuple(self.data))
         self._passing: dict[FilterPlugin, Bools] = {}
-        key = self.order, *[id(self.data[plugin]) for plugin in self.order.static]
-        self.suitable, self.tolerated, _ = recently_used(
-            _static_results(state.cluster), key, self._static_result, _MAX_STATIC_RESULTS
-        )
-        self.suitable, self.tolerated = self._narrowed(self.order.stateful, self.suitable, self.tolerated)
-        if cycle.excluded_nodes is not None:
-            self.suitable = self.suitable & ~cycle.excluded_nodes
-        self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.order.names else None
-        if self.tie:
-            self.suitable = self.suitable & self.tie.nodes
+        self.among = np.ones(state.cluster.n_nodes, dtype=np.bool_) if among is None else among
+        self.tie = tie_of(state, pod) if names.DYNAMIC_RESOURCES in self.names else None
+        nodes = self.among if cycle.excluded_nodes is None else self.among & ~cycle.excluded_nodes
+        self.suitable = self.eligible = nodes & self.tie.nodes if self.tie else nodes
+        for plugin in self.permanent:
+            self.eligible = self.passing(plugin, self.eligible)
+            if plugin.name not in TAINT_FILTERS:
+                self.suitable = self.eligible
 
     def passing(self, plugin: FilterPlugin, nodes: Bools) -> Bools:
         """Return those of some nodes that pass a filter."""
@@ -104,7 +83,7 @@ class PodFilters:
 
         A rule between pods that alone removes all goes first, since no free capacity would help.
         """
-        plugins = [each for each in self.order.transient if only is None or each.name in only]
+        plugins = [each for each in self.transient if only is None or each.name in only]
         for plugin in plugins:
             if plugin.name in _RULES_BETWEEN_PODS and not self.passing(plugin, nodes).any():
                 return plugin, nodes
@@ -123,27 +102,11 @@ class PodFilters:
             fork, verdict, self.state, self.pod
         )
 
-    def _static_result(self) -> tuple[Bools, Bools, list[Any]]:
-        """Return the masks of the static filters, and their verdicts, whose ids are the cache key."""
-        all_nodes = np.ones(self.state.cluster.n_nodes, dtype=np.bool_)
-        verdicts = [self.data[plugin] for plugin in self.order.static]
-        return *self._narrowed(self.order.static, all_nodes, all_nodes), verdicts
 
-    def _narrowed(
-        self, plugins: list[FilterPlugin], suitable: Bools, tolerated: Bools
-    ) -> tuple[Bools, Bools]:
-        for plugin in plugins:
-            if plugin.name in TAINT_FILTERS:
-                tolerated = self.passing(plugin, tolerated)
-            else:
-                suitable = self.passing(plugin, suitable)
-        return suitable, tolerated
-
-
-def filters_of(state: State, i: int) -> PodFilters | None:
+def filters_of(state: State, i: int, among: Bools | None = None) -> PodFilters | None:
     """Return the filters of pod i; None if it is rejected before any node is tried."""
     cycle = framework_for(state.cluster, i).pre_filter(state, i)
-    return PodFilters(state, i, cycle) if cycle.rejected is None else None
+    return PodFilters(state, i, cycle, among) if cycle.rejected is None else None
 
 
 def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
@@ -153,11 +116,10 @@ def _rank(plugin: FilterPlugin) -> tuple[bool, int]:
 
 
 @cached(Dependency.NODES | Dependency.SNAPSHOT)
-def _order_of(cluster: Cluster, plugins: tuple[FilterPlugin, ...]) -> FilterOrder:
-    return FilterOrder(plugins)
-
-
-@cached(Dependency.NODES | Dependency.TAINTS)
-def _static_results(cluster: Cluster) -> dict[Hashable, tuple[Bools, Bools, list[Any]]]:
-    """Return the cache of the static filters' masks. Most pods share their verdicts with many others."""
-    return {}
+def _order_of(
+    cluster: Cluster, plugins: tuple[FilterPlugin, ...]
+) -> tuple[set[str], list[FilterPlugin], list[FilterPlugin]]:
+    """Return the names of some filters, and the permanent and the transient ones in order."""
+    ordered = sorted(plugins, key=_rank)
+    permanent = [plugin for plugin in ordered if plugin.name in PERMANENT_FILTERS]
+    return {plugin.name for plugin in plugins}, permanent, [each for each in ordered if each not in permanent]

@@ -100,14 +100,14 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
         unbound = unbound_claims(cluster, i, IMMEDIATE) if rejection.message == IMMEDIATE else None
         unusable = unbound or next(unusable_objects(cluster, i), None)
         return RootCause("rejected", unusable or fact("message", rejection.message))
-    filters = PodFilters(state, i, cycle)
-    if names.DYNAMIC_RESOURCES in filters.order.names and (request := unmatched_device_request(cluster, i)):
+    filters = PodFilters(state, i, cycle, among)
+    if names.DYNAMIC_RESOURCES in filters.names and (request := unmatched_device_request(cluster, i)):
         return RootCause("rejected", request)
     if exceeded := quota_causes(cluster, state, i):
         return RootCause("quota", fact("quota", quota=exceeded[0].what))
     if rejection is not None:
         return RootCause("quota", fact("message", rejection.message))
-    cause = _filtered(filters, cycle.excluded_nodes, among)
+    cause = _filtered(filters, cycle.excluded_nodes)
     if filters.tie and cause.fact.scope:
         scope = fact("claim-nodes", claim=filters.tie.claims, location=filters.tie.location)
         kind = "pinned" if cause.kind == "capacity" and filters.tie.nodes.sum() == 1 else cause.kind
@@ -115,21 +115,21 @@ def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = Non
     return cause
 
 
-def _filtered(filters: PodFilters, excluded: Bools | None, among: Bools | None) -> RootCause:
+def _filtered(filters: PodFilters, excluded: Bools | None) -> RootCause:
     """Return the cause of a pod that reaches the filters; PreFilter has `excluded` some nodes by name."""
     state, cluster, i = filters.state, filters.state.cluster, filters.pod
-    nodes = filters.suitable & filters.tolerated & (True if among is None else among)
+    nodes = filters.eligible
     if not np.count_nonzero(nodes):
-        return _permanent_cause(filters, excluded, among)
-    if cause := _transient_cause(filters, nodes):
+        return _permanent_cause(filters, excluded)
+    if cause := _transient_cause(filters):
         cause = (cause.kind == "capacity" and domain_cause(cluster, i, nodes)) or cause
-        return cause.with_facts(*lost) if (lost := lost_capacity(filters, among)) else cause
+        return cause.with_facts(*lost) if (lost := lost_capacity(filters)) else cause
     framework = framework_for(cluster, i)
     if state.nominated and not len(framework.filter_all(state, i, nominated=True).feasible):
         nominees = (cluster.pods[j].key for j, n in state.nominated.items() if nodes[n])
         return RootCause("terminating", fact("reserved", *nominees))
     if group := group_of(cluster, i):
-        return group_cause(state, i, group, nodes).with_facts(*lost_capacity(filters, among))
+        return group_cause(state, i, group, nodes).with_facts(*lost_capacity(filters))
     return RootCause("order", fact("unused"))
 
 
@@ -180,28 +180,28 @@ def _succeeded_members(cluster: Cluster) -> dict[str, list[str]]:
 # -- rules that do not depend on other pods --
 
 
-def _permanent_cause(filters: PodFilters, excluded: Bools | None, among: Bools | None) -> RootCause:
+def _permanent_cause(filters: PodFilters, excluded: Bools | None) -> RootCause:
     """Return the cause if no node passes all permanent filters; PreFilter has `excluded` some by name."""
     cluster, i = filters.state.cluster, filters.pod
-    nodes = np.ones(cluster.n_nodes, dtype=np.bool_) if among is None else among
+    nodes = among = filters.among
     if not nodes.any():
         return RootCause("nodes", fact("no-other-node"))
     if excluded is not None and not (nodes := nodes & ~excluded).any():
         if excluded.all():
             return RootCause("nodes", fact("absent-node"))
         return _confined(cluster, i, "") or RootCause("pinned", fact("own-node"))
-    for plugin in filters.order.permanent:
+    for plugin in filters.permanent:
         if plugin.name in TAINT_FILTERS:  # these come last
             break
         if not np.count_nonzero(passing := filters.passing(plugin, nodes)):
-            is_confined = among is not None and filters.passing(plugin, ~among).any()
+            is_confined = filters.passing(plugin, ~among).any()
             confinement = _confined(cluster, i, plugin.name) if is_confined else None
             return confinement or RootCause("nodes", _unmatched(filters, plugin, nodes))
         nodes = passing
     if (tie := filters.tie) and not (nodes := nodes & tie.nodes).any():
         return RootCause("nodes", fact("claim-elsewhere", claim=tie.claims, location=tie.location))
     tainted = _tainted(cluster, i, nodes)
-    if among is not None and role_of(cluster.nodes[likeliest_host(cluster, among)]):
+    if not among.all() and role_of(cluster.nodes[likeliest_host(cluster, among)]):
         tainted = fact("no-other-worker", also=[tainted])
     return RootCause("nodes", tainted)
 
@@ -282,13 +282,13 @@ def _unmatched_selector(cluster: Cluster, i: int, reaching: Bools, selected: Boo
 # -- rules that depend on other pods --
 
 
-def _transient_cause(filters: PodFilters, eligible: Bools) -> RootCause | None:
+def _transient_cause(filters: PodFilters) -> RootCause | None:
     """Return the cause if a filter removes the last of the nodes that pass the permanent ones."""
     state, cluster, i = filters.state, filters.state.cluster, filters.pod
-    plugin, nodes = filters.last_transient(eligible)
+    plugin, nodes = filters.last_transient(filters.eligible)
     if plugin is None:
         return None
-    partial_keys = partial_topology_keys(cluster, i, filters.order.names)
+    partial_keys = partial_topology_keys(cluster, i, filters.names)
     if label := missing_topology_label(cluster, partial_keys, nodes):
         return RootCause("nodes", label).with_facts(*unmet_fallback(cluster, i, str(label.values["key"])))
     if plugin.name == names.NODE_RESOURCES_FIT:

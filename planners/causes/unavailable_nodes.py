@@ -61,24 +61,24 @@ def unreserved_with_issues(cluster: Cluster, i: int) -> Bools:
     return mask
 
 
-def _with_issues(filters: PodFilters, among: Bools | None) -> Bools:
-    nodes = filters.suitable & ~filters.tolerated & (True if among is None else among)
+def _with_issues(filters: PodFilters) -> Bools:
+    nodes = filters.suitable & ~filters.eligible
     return nodes & unreserved_with_issues(filters.state.cluster, filters.pod) if nodes.any() else nodes
 
 
-def fitting_but_for_issues(filters: PodFilters, among: Bools | None) -> Bools:
-    """Return the nodes, `among` some, that reject a pod only because of their issues."""
-    nodes = _with_issues(filters, among)
+def fitting_but_for_issues(filters: PodFilters) -> Bools:
+    """Return the nodes that reject a pod only because of their issues."""
+    nodes = _with_issues(filters)
     plugin, nodes = filters.last_transient(nodes) if nodes.any() else (None, nodes)
     return nodes & (plugin is None)
 
 
-def lost_capacity(filters: PodFilters, among: Bools | None) -> tuple[Fact, ...]:
+def lost_capacity(filters: PodFilters) -> tuple[Fact, ...]:
     """Name the nodes `fitting_but_for_issues`, or else those that are down, whose pods cannot end."""
     cluster = filters.state.cluster
-    if not (nodes := _with_issues(filters, among)).any():
+    if not (nodes := _with_issues(filters)).any():
         return ()
-    if (fitting := fitting_but_for_issues(filters, among)).any():
+    if (fitting := fitting_but_for_issues(filters)).any():
         return (fact("would-fit", also=issue_facts(cluster, fitting)),)
     is_large = (cluster.allocatable >= np.array(cluster.pods[filters.pod].request)[:, None]).all(axis=0)
     down = nodes & _down(cluster) & is_large

@@ -36,8 +36,9 @@ def node_repairs(snapshot: Snapshot, pods: Container[str]) -> Iterator[NodeRepai
     unexplained[[n for n in issues if all(issue.remedy for issue in issues[n])]] = True
     helpful: dict[tuple[NodeIssue, ...], list[int]] = defaultdict(list)
     for i in {cluster.pods[i].cls: i for i in cluster.pending if cluster.pods[i].key in pods}.values():
-        filters = filters_of(state, i) if (unexplained & unreserved_with_issues(cluster, i)).any() else None
-        for n in np.flatnonzero(fitting_but_for_issues(filters, unexplained)).tolist() if filters else ():
+        may_help = (unexplained & unreserved_with_issues(cluster, i)).any()
+        filters = filters_of(state, i, unexplained) if may_help else None
+        for n in np.flatnonzero(fitting_but_for_issues(filters)).tolist() if filters else ():
             unexplained[n] = False
             helpful[issues[n]].append(n)
     for nodes in map(sorted, helpful.values()):
