@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from contextlib import suppress
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -18,13 +19,12 @@ from ...framework.dra.search import DOCUMENTED_RULES
 from ...framework.dra.taints import tolerated
 from ...framework.index.caches import Dependency, cached
 from ...models.kubernetes.quantity import format_quantity
-from ...models.pending import MAX_NAMES, Amount, first_names
+from ...models.pending import MAX_NAMES, first_names
 from .facts import fact
+from .supply import Supply
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
-
-    from numpy.typing import NDArray
 
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.dra.claims import Alternative, ClaimSpec, Request
@@ -128,97 +128,83 @@ def _capacity_name(wanted: Alternative, name: str) -> str:
     return f"{wanted.device_class}/{name.rpartition('/')[2]}"
 
 
-def nearest_by_devices(state: State, i: int, nodes: Bools) -> tuple[int, list[Amount], dict[int, int]]:
-    """Return the node that lacks the fewest devices for pod i, what it lacks, and who holds the first of it.
+def device_supplies(state: State, i: int, nodes: Bools) -> Iterator[Supply]:
+    """Yield the devices for each kind of pod i's requests, with their totals on some nodes.
 
-    It may lack none, if a constraint or a shared counter is in the way.
+    A node may lack none of them, if a constraint or a shared counter is in the way.
     """
-    index, claims, numbers = device_index(state.cluster), state.claims, np.flatnonzero(nodes)
-    alike = defaultdict(list)
+    index, claims, alike = device_index(state.cluster), state.claims, defaultdict(list)
+    if index is None or claims is None:
+        return
     for wanted in (request.alternatives[-1] for request in _unallocated_requests(state, i)):
         alike[wanted.selection, *wanted.capacity_requests.items()].append(wanted)
-    if index is None or claims is None or not alike:
-        return int(numbers[0]), [], {}
-    supplies = [_DeviceSupply(index, claims, requests) for requests in alike.values()]
-    lacking = np.array([np.maximum(each.needed - each.free, 0) for each in supplies])
-    lacking_if_idle = np.array([np.maximum(each.needed - each.total, 0) for each in supplies])
-    for n_missing in (lacking_if_idle.sum(axis=0), lacking.sum(axis=0)):
-        numbers = numbers[n_missing[numbers] == n_missing[numbers].min()]
-    scarce = supplies[int(lacking[:, numbers[0]].argmax())]
-    n = int(numbers[scarce.largest_shares(numbers).argmax()])
-    short = [each.on(n, nodes) for k, each in enumerate(supplies) if lacking[k, n]]
-    _, held = short[0] if short else supplies[0].on(n, nodes)
-    return n, [amount for amount, _ in short], {j: held[j] for j in sorted(held) if state.node_of[j] >= 0}
-
-
-class _DeviceSupply:
-    """By node: the devices `needed` for some equal requests, the `total` that match, and the `free` ones."""
-
-    def __init__(self, index: DeviceIndex, claims: ClaimState, requests: Sequence[Alternative]) -> None:
-        self._index, self._claims, self._wanted = index, claims, requests[0]
-        wanted = requests[0]
-        self._devices = [each for each in _matching(index, [wanted]) if wanted.consumption(each) is not None]
-        self.total: Ints = np.zeros(index.cluster.n_nodes, dtype=np.int64)
-        self.free = self.total.copy()
-        for device in self._devices:
-            reaching = _nodes_of(index, device)
-            self.total[reaching] += 1
-            self.free[reaching] += self._is_free(device)
-        count = sum(each.count for each in requests)
-        self.needed = np.maximum(self.total, 1) if wanted.all_devices else np.full_like(self.total, count)
-
-    def _is_free(self, device: Device) -> bool:
-        return (
-            not self._claims.in_use(device.identity)
-            and tolerated(device.taints, self._wanted.tolerations)
-            and is_within(self._claims.consumed(device.identity), self._wanted.usage_limits(device))
+    for requests in alike.values():
+        wanted, count = requests[0], sum(each.count for each in requests)
+        devices = [each for each in _matching(index, [wanted]) if wanted.consumption(each) is not None]
+        unused = [each for each in devices if _is_free(claims, wanted, each)]
+        total, free = _counts(index, devices), _counts(index, unused)
+        needed = np.maximum(total, 1) if wanted.all_devices else np.full_like(total, count)
+        shares = list(_exhausted_shares(state, index, wanted, devices, (needed == 1) & (free == 0)))
+        needed *= sum(share.needed for share in shares) == 0  # a share's amounts say more than a count
+        total_free = sum(_is_on(index, each, nodes) for each in unused)
+        yield Supply(
+            wanted.device_class, needed, free, total, total_free, partial(_usage, state, index, devices)
         )
+        yield from shares
 
-    def largest_shares(self, numbers: Ints) -> NDArray[np.float64]:
-        """Return for some nodes the largest share of the request that one of their exhausted devices has."""
-        shares = np.zeros(len(self.total))
-        for amount, device, _ in self._exhausted(self._devices):
-            reaching = _nodes_of(self._index, device)
-            shares[reaching] = np.maximum(shares[reaching], amount.free / amount.needed)
-        return shares[numbers]
 
-    def on(self, n: int, nodes: Bools) -> tuple[Amount, Counter[int]]:
-        """Return the numbers of node n, and the amount that each pod holds there."""
-        here = np.arange(len(nodes)) == n
-        devices = [each for each in self._devices if _is_on(self._index, each, here)]
-        if self.needed[n] == 1 and not self.free[n] and (shares := list(self._exhausted(devices))):
-            amount, device, capacity = max(shares, key=lambda share: share[0].free / share[0].needed)
-            return amount, self._held([device], capacity)
-        amount = Amount(
-            resource=self._wanted.device_class,
-            needed=int(self.needed[n]),
-            free=int(self.free[n]),
-            allocatable=int(self.total[n]),
-            total_free=sum(self._is_free(each) for each in self._devices if _is_on(self._index, each, nodes)),
-        )
-        return amount, self._held(devices)
+def _is_free(claims: ClaimState, wanted: Alternative, device: Device) -> bool:
+    return (
+        not claims.in_use(device.identity)
+        and tolerated(device.taints, wanted.tolerations)
+        and is_within(claims.consumed(device.identity), wanted.usage_limits(device))
+    )
 
-    def _exhausted(self, devices: Sequence[Device]) -> Iterator[tuple[Amount, Device, str]]:
-        """Yield the capacities of shared devices that have too little left. A request cannot add them up."""
-        for device in (each for each in devices if each.shared):
-            published, used = (
-                capacities(device.spec, device.id.driver),
-                self._claims.consumed(device.identity),
-            )
-            for name, needed in (self._wanted.consumption(device) or {}).items():
-                total = published[name].value
-                if needed.denominator == 1 and needed > (left := total - used.get(name, 0)) >= 0:
-                    resource, free = _capacity_name(self._wanted, name), int(left)
-                    numbers = {"needed": int(needed), "free": free, "allocatable": int(total)}
-                    yield Amount(resource=resource, total_free=free, **numbers), device, name
 
-    def _held(self, devices: Sequence[Device], capacity: str = "") -> Counter[int]:
-        ids, held = {device.id for device in devices}, Counter[int]()
-        for key, allocation in self._claims.allocations.items():
-            for result in (each for each in allocation.results if each.id in ids and not each.admin):
-                amount = int(dict(result.consumed).get(capacity, 0)) if capacity else 1
-                held.update({j: amount for j in self._claims.reserved.get(key, ()) if isinstance(j, int)})
-        return held
+def _counts(index: DeviceIndex, devices: Sequence[Device]) -> Ints:
+    """Return how many of some devices each node reaches."""
+    counts = np.zeros(index.cluster.n_nodes, dtype=np.int64)
+    for device in devices:
+        counts[_nodes_of(index, device)] += 1
+    return counts
+
+
+def _exhausted_shares(
+    state: State, index: DeviceIndex, wanted: Alternative, devices: Sequence[Device], nodes: Bools
+) -> Iterator[Supply]:
+    """Yield each capacity of which shared devices have too little left, for the best device of some nodes."""
+    assert state.claims is not None
+    exhausted = defaultdict(list)
+    for k, device in ((k, each) for k, each in enumerate(devices) if each.shared):
+        published, used = capacities(device.spec, device.id.driver), state.claims.consumed(device.identity)
+        for name, needed in (wanted.consumption(device) or {}).items():
+            total = published[name].value
+            if needed.denominator == 1 and needed > (left := total - used.get(name, 0)) >= 0:
+                exhausted[name].append((int(left), int(needed), int(total), k))
+    for name, rows in exhausted.items():
+        best = np.zeros((len(nodes), 4), dtype=np.int64)
+        for row in sorted(rows):
+            best[_nodes_of(index, devices[row[-1]])] = row
+        free, demand, allocatable, positions = best.T * nodes
+
+        def usage(n: int, name: str = name, positions: Ints = positions) -> dict[int, int]:
+            return _usage(state, index, [devices[positions[n]]], n, name)
+
+        yield Supply(_capacity_name(wanted, name), demand, free, allocatable, None, usage)
+
+
+def _usage(
+    state: State, index: DeviceIndex, devices: Sequence[Device], n: int, capacity: str = ""
+) -> dict[int, int]:
+    """Return how many of some devices, or how much of their capacity, each pod holds on node n."""
+    assert state.claims is not None
+    here, held = np.arange(state.cluster.n_nodes) == n, Counter[int]()
+    ids = {device.id for device in devices if _is_on(index, device, here)}
+    for key, allocation in state.claims.allocations.items():
+        for result in (each for each in allocation.results if each.id in ids and not each.admin):
+            amount = int(dict(result.consumed).get(capacity, 0)) if capacity else 1
+            held.update({j: amount for j in state.claims.reserved.get(key, ()) if isinstance(j, int)})
+    return {j: held[j] for j in sorted(held) if state.node_of[j] >= 0}
 
 
 def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:

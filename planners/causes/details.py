@@ -14,18 +14,19 @@ from ...models.kubernetes.requests import pod_requests
 from ...models.lifecycle.daemons import belongs_to_node
 from ...models.lifecycle.node_states import role_of
 from ...models.lifecycle.owners import with_spec
-from ...models.pending import MAX_NAMES, Amount, CauseDetails, GangSize, Holder, NoPreemption, Rejection
-from .claims import device_facts, nearest_by_devices
+from ...models.pending import MAX_NAMES, CauseDetails, GangSize, Holder, NoPreemption, Rejection
+from .claims import device_facts, device_supplies
 from .facts import fact
 from .gangs import StuckMember, member_copies, stuck_member
 from .guards import Guards
 from .pod_filters import PodFilters, filters_of
-from .shortages import checked_requests
+from .shortages import resource_supplies
+from .supply import Supply, nearest_node
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Container, Iterator
 
-    from ...framework.definitions.arrays import Bools, Ints
+    from ...framework.definitions.arrays import Bools
     from ...framework.index.podinfo import PodInfo
     from ...framework.plugins.base import FilterPlugin
     from ...framework.rules.groups import Group
@@ -34,7 +35,6 @@ if TYPE_CHECKING:
 
 _MAX_NODES: Final = 30
 """The number of nodes that are read one by one."""
-_PODS: Final = "pods"
 
 
 def details_of(
@@ -90,34 +90,25 @@ def _filter_details(
 ) -> CauseDetails:
     """Return the numbers of a filter that has `rejected` the last nodes, on the nearest one in `focus`."""
     state, i, nodes = filters.state, filters.pod, rejected if focus is None else focus
-    amounts: list[Amount] = []
-    usage: dict[int, int] = {}
+    n, lacking, holders = _nearest(filters, plugin, nodes, key_of)
     facts: tuple[Fact, ...] = ()
     second = None
-    if plugin.name == names.NODE_RESOURCES_FIT:
-        n, amounts = _nearest_by_resources(filters, plugin, nodes)
-        if amounts:
-            first, usage = amounts[0], _usage(state, n, amounts[0].resource)
-            facts = (*_too_small(state, nodes, first), *_idle_relatives(state, i, first.resource))[:MAX_NAMES]
-            if (lacking_others := nodes & (_free(state, first.resource) >= first.needed)).any():
-                second = _resource_rejection(filters, plugin, lacking_others, key_of)
-    elif plugin.name == names.DYNAMIC_RESOURCES:
-        n, amounts, usage = nearest_by_devices(state, i, nodes)
-        if amounts and not amounts[0].allocatable and focus is None:  # the nodes that have some are full too
+    if plugin.name == names.DYNAMIC_RESOURCES:
+        if lacking and not lacking[0].allocatable[n] and focus is None:  # the nodes with some are full too
             nodes = filters.eligible & ~filters.passing(plugin, filters.eligible)
-            n, amounts, usage = nearest_by_devices(state, i, nodes)
+            n, lacking, holders = _nearest(filters, plugin, nodes, key_of)
         facts = device_facts(state, i, rejected)
-    else:
-        n = min(
-            np.flatnonzero(nodes)[:_MAX_NODES].tolist(),
-            key=lambda n: sum(item.gap for item in filters.rejection(plugin, n)[1]),
-        )
+    elif lacking:
+        first = lacking[0]
+        facts = (*_too_small(state, nodes, first, n), *_idle_relatives(state, i, first.resource))[:MAX_NAMES]
+        if (lacking_others := nodes & (first.free >= first.needed)).any():
+            second = _nearest_rejection(filters, plugin, lacking_others, key_of)
     return CauseDetails(
         pod=key_of(i),
         candidates=int(nodes.sum()),
         nearest=_rejection(filters, plugin, n),
-        amounts=tuple(amounts),
-        holders=_holders(state, i, usage, amounts, key_of),
+        amounts=tuple(each.on(n) for each in lacking),
+        holders=holders,
         second=second or _second_rule(filters, plugin, filters.among & ~rejected, key_of),
         facts=facts,
     )
@@ -140,52 +131,39 @@ def _rejection(filters: PodFilters, plugin: FilterPlugin, n: int) -> Rejection:
     )
 
 
-def _nearest_by_resources(
-    filters: PodFilters, plugin: FilterPlugin, nodes: Bools
-) -> tuple[int, list[Amount]]:
-    """Return the node that lacks the smallest share of a pod's requests, and what it lacks.
+def _nearest(
+    filters: PodFilters, plugin: FilterPlugin, nodes: Bools, key_of: Callable[[int], str]
+) -> tuple[int, list[Supply], tuple[Holder, ...]]:
+    """Return the nearest of some nodes that a filter rejects, what it lacks, and who holds the first of that.
 
-    A node that would be too small even if it were empty comes after all others. Among equals, one that
-    other workloads fill comes before one with a member of the pod's own group.
+    Among equals, a node that other workloads fill comes before one with a member of the pod's own group.
     """
-    state, cluster, numbers = filters.state, filters.state.cluster, np.flatnonzero(nodes)
-    checked = checked_requests(filters.data[plugin])
-    rows, resources = [r for r, _ in checked], [_PODS, *(cluster.resources[r] for r, _ in checked)]
-    needed = np.array([1, *(demand for _, demand in checked)])[:, None]
-    allocatable = np.vstack([cluster.allowed_pods, cluster.allocatable[rows]])[:, numbers]
-    free = np.maximum(allocatable - np.vstack([state.pod_count, state.requested[rows]])[:, numbers], 0)
-    lacking, lacking_if_empty = (
-        np.maximum(needed - x, 0) / np.maximum(needed, 1) for x in (free, allocatable)
-    )
-    group = job_of(cluster, filters.pod)
-    has_member = np.isin(numbers, state.node_of[list(group.members) if group else []])
-    best = int(np.lexsort((has_member, lacking.sum(axis=0), lacking_if_empty.sum(axis=0)))[0])
-    # What every node lacks comes first, and then what this one lacks most.
-    order = np.lexsort((-lacking[:, best], -lacking.all(axis=1).astype(int), -lacking_if_empty[:, best]))
-    amounts = [
-        Amount(
-            resource=resources[k],
-            needed=int(needed[k, 0]),
-            free=int(free[k, best]),
-            allocatable=int(allocatable[k, best]),
-            total_free=int(free[k].sum()),
-        )
-        for k in order.tolist()
-        if lacking[k, best]
-    ]
-    return int(numbers[best]), amounts
+    state, i, supplies = filters.state, filters.pod, []
+    if plugin.name == names.NODE_RESOURCES_FIT:
+        supplies = resource_supplies(filters.data[plugin], state, nodes)
+    elif plugin.name == names.DYNAMIC_RESOURCES:
+        supplies = list(device_supplies(state, i, nodes))
+    if not supplies:
+        numbers = np.flatnonzero(nodes)[:_MAX_NODES].tolist()
+        return min(numbers, key=lambda n: sum(item.gap for item in filters.rejection(plugin, n)[1])), [], ()
+    group = job_of(state.cluster, i)
+    n, lacking = nearest_node(supplies, nodes, state.node_of[list(group.members) if group else []])
+    return n, lacking, _holders(state, i, (lacking or supplies)[0], n, key_of)
 
 
-def _too_small(state: State, nodes: Bools, best: Amount) -> tuple[Fact, ...]:
-    """Name the nodes that have more free than the nearest one, but could never hold the request."""
-    cluster = state.cluster
-    if best.resource == _PODS or best.needed > best.allocatable:
-        return ()
-    r = cluster.resources.index(best.resource)
-    is_freer = _free(state, best.resource) > best.free
-    small = np.flatnonzero(nodes & is_freer & (cluster.allocatable[r] < best.needed))
-    hosts = [cluster.node_names[n] for n in small[:MAX_NAMES]]
-    return (fact("too-small", *hosts, count=len(small), resource=best.resource),) if hosts else ()
+def _nearest_rejection(
+    filters: PodFilters, plugin: FilterPlugin, nodes: Bools, key_of: Callable[[int], str]
+) -> Rejection:
+    n, lacking, holders = _nearest(filters, plugin, nodes, key_of)
+    return _rejection(filters, plugin, n).model_copy(update={"holders": holders if lacking else ()})
+
+
+def _too_small(state: State, nodes: Bools, supply: Supply, n: int) -> tuple[Fact, ...]:
+    """Name the nodes that have more free than the nearest one, n, but could never hold the request."""
+    is_small = supply.allocatable < supply.needed
+    small = np.flatnonzero(nodes & is_small & ~is_small[n] & (supply.free > supply.free[n]))
+    hosts = [state.cluster.node_names[k] for k in small[:MAX_NAMES]]
+    return (fact("too-small", *hosts, count=len(small), resource=supply.resource),) if hosts else ()
 
 
 def _idle_relatives(state: State, i: int, resource: str) -> Iterator[Fact]:
@@ -208,28 +186,11 @@ def _pods_on(state: State, nodes: Bools) -> list[int]:
     return pods
 
 
-def _free(state: State, resource: str) -> Ints:
-    cluster = state.cluster
-    if resource == _PODS:
-        return np.asarray(cluster.allowed_pods - state.pod_count)
-    r = cluster.resources.index(resource)
-    return np.asarray(cluster.allocatable[r] - state.requested[r])
-
-
-def _usage(state: State, n: int, resource: str) -> dict[int, int]:
-    """Return how much of a resource each pod on node n requests."""
-    if resource == _PODS:
-        return dict.fromkeys(state.pods_on(n), 1)
-    pods, r = state.cluster.pods, state.cluster.resources.index(resource)
-    return {j: pods[j].usage[r] for j in state.pods_on(n) if pods[j].usage[r]}
-
-
 def _holders(
-    state: State, i: int, usage: dict[int, int], amounts: list[Amount], key_of: Callable[[int], str]
+    state: State, i: int, supply: Supply, n: int, key_of: Callable[[int], str]
 ) -> tuple[Holder, ...]:
-    """Return the pods that use most of the first amount, or their namespaces if they are many."""
-    pods = state.cluster.pods
-    is_slots = bool(amounts) and amounts[0].resource == _PODS
+    """Return the pods that use most of a supply on node n, or their namespaces if they are many."""
+    pods, usage, is_slots = state.cluster.pods, supply.usage(n), supply.resource == "pods"
     is_by_namespace = len(usage) > MAX_NAMES and (
         is_slots or any(pods[j].namespace != pods[i].namespace for j in usage)
     )
@@ -272,20 +233,9 @@ def _second_rule(
     n = min(nearest, key=lambda n: role_of(filters.state.cluster.nodes[n]) is not None)
     if plugin.name == names.NODE_RESOURCES_FIT and counts[n] > 1:  # such a node is no alternative
         return None
-    second = plugins[int(rejects[:, n].argmax())]
-    if second.name != names.NODE_RESOURCES_FIT:
-        return _rejection(filters, second, n)
-    return _resource_rejection(filters, second, np.arange(len(nodes)) == n, key_of)
-
-
-def _resource_rejection(
-    filters: PodFilters, plugin: FilterPlugin, nodes: Bools, key_of: Callable[[int], str]
-) -> Rejection:
-    """Return the nearest of some nodes that lack resources, with the holders of the scarcest one."""
-    n, amounts = _nearest_by_resources(filters, plugin, nodes)
-    usage = _usage(filters.state, n, amounts[0].resource) if amounts else {}
-    holders = _holders(filters.state, filters.pod, usage, amounts, key_of)
-    return _rejection(filters, plugin, n).model_copy(update={"holders": holders})
+    return _nearest_rejection(
+        filters, plugins[int(rejects[:, n].argmax())], np.arange(len(nodes)) == n, key_of
+    )
 
 
 def _are_alike(one: PodInfo, other: PodInfo) -> bool:

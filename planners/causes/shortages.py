@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
-from ...framework.index.caches import Dependency, cached, recently_used
+from ...framework.index.caches import Dependency, cached
 from ...models.kubernetes.requests import in_units
 from ...models.lifecycle.daemons import is_daemon
 from .facts import RootCause, fact
 from .scopes import names_its_node, scope_of
+from .supply import Supply
 
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
@@ -24,7 +25,6 @@ if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
     from ...models.pending import CauseKind
 
-_MAX_NODE_SETS: Final = 64
 # The kubelet itself reports all but extended resources.
 _RULE_IF_ABSENT: Final[dict[str, FactRule]] = {
     "cpu": "no-allocatable",
@@ -34,10 +34,27 @@ _RULE_IF_ABSENT: Final[dict[str, FactRule]] = {
 }
 
 
-def checked_requests(requests: ResourceRequests) -> list[tuple[int, int]]:
+def _checked_requests(requests: ResourceRequests) -> list[tuple[int, int]]:
     """Return the resources and amounts that a node must have free, without those that devices serve."""
     triples = zip(requests.rows, requests.amounts, requests.served_by_devices, strict=True)
     return [(r, demand) for r, demand, served in triples if not served]
+
+
+def resource_supplies(requests: ResourceRequests, state: State, nodes: Bools) -> list[Supply]:
+    """Return the pod slots and each requested resource, with their totals on some nodes."""
+    cluster, pods = state.cluster, state.cluster.pods
+
+    def supply(r: int | None, demand: int, allocatable: Ints, used: Ints) -> Supply:
+        def usage(n: int) -> dict[int, int]:
+            return {j: amount for j in state.pods_on(n) if (amount := 1 if r is None else pods[j].usage[r])}
+
+        name, free = "pods" if r is None else cluster.resources[r], np.maximum(allocatable - used, 0)
+        return Supply(name, np.full_like(free, demand), free, allocatable, int(free[nodes].sum()), usage)
+
+    return [
+        supply(None, 1, cluster.allowed_pods, state.pod_count),
+        *(supply(r, n, cluster.allocatable[r], state.requested[r]) for r, n in _checked_requests(requests)),
+    ]
 
 
 def shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> RootCause:
@@ -46,12 +63,12 @@ def shortage(requests: ResourceRequests, state: State, i: int, nodes: Bools) -> 
     A request above the allocatable amount of every such node is reported first. Otherwise the cause is a lack
     of free capacity.
     """
-    cluster, checked = state.cluster, checked_requests(requests)
+    cluster, checked = state.cluster, _checked_requests(requests)
     scope, pod = scope_of(cluster, i), cluster.pods[i].pod
     for r, demand in checked:
         if hosts := _nodes_with_unhealthy_devices(state, r, demand, nodes):
             return RootCause("nodes", fact("unhealthy-devices", *hosts, resource=cluster.resources[r]))
-    largest = _largest_amounts(state, nodes)
+    largest = _largest_amounts(cluster, state, nodes)
     if absent := [cluster.resources[r] for r, _ in checked if not largest.allocatable[r]]:
         rules = (
             _RULE_IF_ABSENT.get("hugepages" if name.startswith("hugepages-") else name, "no-device-plugin")
@@ -94,28 +111,18 @@ class _LargestAmounts(NamedTuple):
     has_full_node: bool
 
 
-def _largest_amounts(state: State, nodes: Bools) -> _LargestAmounts:
+@cached(Dependency.NODES, key=lambda _cluster, state, nodes: (state.version, np.packbits(nodes).tobytes()))
+def _largest_amounts(cluster: Cluster, state: State, nodes: Bools) -> _LargestAmounts:
     """Return the largest amounts on some nodes, at least one. Many pods ask about the same nodes."""
-    cluster = state.cluster
-
-    def compute() -> _LargestAmounts:
-        allocatable = cluster.allocatable[:, nodes]
-        free, slots = allocatable - state.requested[:, nodes], (cluster.allowed_pods - state.pod_count)[nodes]
-        return _LargestAmounts(
-            allocatable.max(axis=1).tolist(),
-            free.max(axis=1).tolist(),
-            int(slots.max()),
-            free.min(axis=1).tolist(),
-            bool(slots.min() < 1),
-        )
-
-    key = state.version, np.packbits(nodes).tobytes()
-    return recently_used(_amounts_by_nodes(cluster), key, compute, _MAX_NODE_SETS)
-
-
-@cached(Dependency.NODES)
-def _amounts_by_nodes(cluster: Cluster) -> dict[tuple[int, bytes], _LargestAmounts]:
-    return {}
+    allocatable = cluster.allocatable[:, nodes]
+    free, slots = allocatable - state.requested[:, nodes], (cluster.allowed_pods - state.pod_count)[nodes]
+    return _LargestAmounts(
+        allocatable.max(axis=1).tolist(),
+        free.max(axis=1).tolist(),
+        int(slots.max()),
+        free.min(axis=1).tolist(),
+        bool(slots.min() < 1),
+    )
 
 
 def _nodes_with_unhealthy_devices(state: State, r: int, demand: int, nodes: Bools) -> list[str]:
