@@ -147,7 +147,8 @@ def _nearest(
         numbers = np.flatnonzero(nodes)[:_MAX_NODES].tolist()
         return min(numbers, key=lambda n: sum(item.gap for item in filters.rejection(plugin, n)[1])), [], ()
     group = job_of(state.cluster, i)
-    n, lacking = nearest_node(supplies, nodes, state.node_of[list(group.members) if group else []])
+    hosts = state.node_of[list(group.members)].tolist() if group else []
+    n, lacking = nearest_node(supplies, nodes, hosts)
     return n, lacking, _holders(state, i, (lacking or supplies)[0], n, key_of)
 
 

@@ -36,7 +36,9 @@ class Supply(NamedTuple):
         )
 
 
-def nearest_node(supplies: Sequence[Supply], nodes: Bools, avoided: Ints) -> tuple[int, list[Supply]]:
+def nearest_node(
+    supplies: Sequence[Supply], nodes: Bools, avoided: Sequence[int]
+) -> tuple[int, list[Supply]]:
     """Return the one of `nodes` that lacks the smallest share of a pod's needs, and what it lacks.
 
     A node that would be too small even if it were empty comes after all others. Among equals, the `avoided`
