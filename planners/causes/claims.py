@@ -216,11 +216,10 @@ def device_facts(state: State, i: int, nodes: Bools) -> tuple[Fact, ...]:
     matching = _matching(index, wanted)
     devices = [device for device in matching if _is_on(index, device, nodes)]
     drivers = {device.id.driver for device in matching}
-    own = {claim.key for claim in index.claims_of(i)}
     sources = (
         _idle_devices(index, claims, drivers, {device.content for device in matching}),
         _taints(index, devices, wanted),
-        _holding_claims(state, i, own, devices),
+        _holding_claims(state, devices),
         _pools(index, drivers, nodes),
     )
     return tuple(each for source in sources for each in islice(source, MAX_NAMES))
@@ -276,29 +275,19 @@ def _taints(index: DeviceIndex, devices: Sequence[Device], wanted: Sequence[Alte
         yield fact("tainted-device", *names[:MAX_NAMES], count=len(names), taint=key, origin=origin)
 
 
-def _holding_claims(state: State, i: int, own: set[str], devices: Sequence[Device]) -> Iterator[Fact]:
-    """Yield the claims that hold some devices. A claim without an owner can serve its whole namespace."""
+def _holding_claims(state: State, devices: Sequence[Device]) -> Iterator[Fact]:
+    """Yield the claims that hold some devices, first those without a running pod."""
     assert state.claims is not None
-    ids, reserved, namespace = (
-        {device.id for device in devices},
-        state.claims.reserved,
-        state.cluster.pods[i].namespace,
-    )
-    holders: dict[FactRule, list[str]] = {"idle-claim": [], "shareable-claim": [], "used-claim": []}
+    ids, reserved = {device.id for device in devices}, state.claims.reserved
+    holders: dict[FactRule, list[str]] = {"idle-claim": [], "used-claim": []}
     for claim in state.cluster.snapshot.resource_claims:
         allocation, consumers = state.claims.allocations.get(claim.key), reserved.get(claim.key, ())
         if allocation is None or not any(
             result.id in ids and not result.admin for result in allocation.results
         ):
             continue
-        # A further user of a share of a device would get no capacity of its own.
-        is_shareable = not (
-            claim.metadata.owner_references or any(each.consumed for each in allocation.results)
-        )
         if not any(_may_run(state, consumer) for consumer in consumers):
             holders["idle-claim"].append(claim.key)
-        elif claim.namespace == namespace and is_shareable and claim.key not in own:
-            holders["shareable-claim"].append(claim.key)
         elif claim.status.allocation:  # the cluster may not have the others yet
             holders["used-claim"].append(claim.key)
     yield from (fact(rule, *keys[:MAX_NAMES], count=len(keys)) for rule, keys in holders.items() if keys)

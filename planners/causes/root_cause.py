@@ -78,8 +78,6 @@ _SPECIAL_CONSTRAINTS: Final[dict[tuple[str, str], FactRule]] = {
     (names.INTER_POD_AFFINITY, "selector"): "affinity",
     (names.NODE_VOLUME_LIMITS, "limit"): "volume-limit",
 }
-# The label of the pods by which k3s and RKE2 publish a Service's ports on every node.
-_SERVICE_PROXY: Final = "svccontroller.k3s.cattle.io/svcname"
 
 
 def root_cause(cluster: Cluster, state: State, i: int, among: Bools | None = None) -> RootCause:
@@ -326,7 +324,7 @@ def _holder_facts(cluster: Cluster, i: int, holder_key: str, rule: FactRule) -> 
     if rule != "host-port":
         return []
     name = _owners(cluster).workload_name(holder) or holder_key  # a workload would recreate the pod
-    return [fact("service-port" if _SERVICE_PROXY in pod.metadata.labels else "taken-port", name)]
+    return [fact("taken-port", name)]
 
 
 @cached(Dependency.SNAPSHOT)

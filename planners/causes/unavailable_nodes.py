@@ -9,11 +9,9 @@ import numpy as np
 from ...framework.definitions.arrays import representatives
 from ...framework.index.caches import Dependency, cached
 from ...framework.index.shortfalls import format_taint
-from ...models.lifecycle.daemon_sets import daemon_spec, eligibility
 from ...models.lifecycle.node_states import (
     CORDONED,
     NO_NETWORK,
-    NO_NETWORK_PLUGIN,
     NOT_READY,
     STARTING,
     UNINITIALISED,
@@ -23,7 +21,6 @@ from ...models.lifecycle.node_states import (
     issues_of,
     role_of,
 )
-from ...models.lifecycle.owners import owner_key
 from ...models.node_matching import first_untolerated
 from ...models.pending import MAX_NAMES
 from .facts import fact
@@ -31,7 +28,7 @@ from .facts import fact
 if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools, Ints
     from ...framework.index.cluster import Cluster
-    from ...models.kubernetes.node import Node, Taint
+    from ...models.kubernetes.node import Taint
     from ...models.pending import Fact
     from .pod_filters import PodFilters
 
@@ -42,15 +39,10 @@ def node_issues(cluster: Cluster) -> dict[int, tuple[NodeIssue, ...]]:
     return {n: issues for n, node in enumerate(cluster.nodes) if (issues := issues_of(node))}
 
 
-def _lasting_taints(node: Node) -> tuple[Taint, ...]:
-    return tuple(taint for taint in node.spec.taints if issue_of_taint(taint.key, taint.value) is None)
-
-
 def reserving_taint(cluster: Cluster, i: int, n: int) -> Taint | None:
     """Return a taint that keeps pod i off node n even once the node has no issue."""
-    return first_untolerated(
-        _lasting_taints(cluster.nodes[n]), cluster.pods[i].pod.spec.tolerations, cluster.gates
-    )
+    lasting = tuple(each for each in cluster.nodes[n].spec.taints if not issue_of_taint(each.key, each.value))
+    return first_untolerated(lasting, cluster.pods[i].pod.spec.tolerations, cluster.gates)
 
 
 @cached(Dependency.NODES | Dependency.TAINTS, key=lambda cluster, i: cluster.pods[i].pod.spec.tolerations)
@@ -110,13 +102,10 @@ def issue_facts(cluster: Cluster, nodes: Bools) -> tuple[Fact, ...]:
         named = indices[numbers == numbers[position]][:MAX_NAMES].tolist()
         issues = node_issues(cluster)[named[0]]
         remedies = [issue.remedy for issue in issues] if all(issue.remedy for issue in issues) else []
-        may_lack_agent = remedies and issues[0] in (NOT_READY, NO_NETWORK_PLUGIN, NO_NETWORK, STARTING)
-        agents = [agent for n in named if may_lack_agent for agent in _excluded_agents(cluster, n)]
         facts.append(
             fact(
                 "node-issue",
                 *(cluster.node_names[n] for n in named),
-                also=agents[:MAX_NAMES],
                 count=int(count),
                 state=states[numbers[position]],
                 repair="; ".join(remedies),
@@ -160,31 +149,3 @@ def _states(cluster: Cluster) -> tuple[list[str], Ints]:
             state += f" ({keys[0]})"
         state_of_node[n] = positions.setdefault(state, len(positions))
     return list(positions), state_of_node
-
-
-@cached(Dependency.STRUCTURE)
-def _excluded_agents(cluster: Cluster, n: int) -> list[Fact]:
-    """Return a fact for each host-network DaemonSet, such as a CNI agent, that a taint keeps off n."""
-    node = cluster.nodes[n]
-    if not (lasting := _lasting_taints(node)):
-        return []
-    untainted = node.model_copy(update={"spec": node.spec.model_copy(update={"taints": ()})})
-    present = _owners_on_faulty_nodes(cluster).get(n, set())
-    facts = []
-    for item in cluster.snapshot.daemon_sets:
-        if not item.spec.template.spec.host_network or (item.kind, item.key) in present:
-            continue
-        taint = first_untolerated(lasting, daemon_spec(item, node.name).tolerations, cluster.gates)
-        if taint and eligibility(item, untainted, cluster.gates).should_schedule:
-            facts.append(fact("excluded-agent", item.key, taint=format_taint(taint)))
-    return facts
-
-
-@cached(Dependency.STRUCTURE)
-def _owners_on_faulty_nodes(cluster: Cluster) -> dict[int, set[tuple[str, str]]]:
-    """Return the controllers of the pods on each node that has an issue."""
-    owners: dict[int, set[tuple[str, str]]] = {n: set() for n in node_issues(cluster)}
-    for info in map(cluster.pods.__getitem__, cluster.bound):
-        if info.initial_node in owners:
-            owners[info.initial_node].add(owner_key(info.pod))
-    return owners

@@ -1,7 +1,5 @@
 """Advice allows for autoscalers, the disruption controller, shared claims and the rules of queues."""
 
-import re
-
 import pytest
 from rich.console import Console, Group
 from support.builders import dumps
@@ -102,8 +100,7 @@ def test_claim_that_holds_the_device_is_named(namespace, is_owned):
         dumps.pod("ml/p", owner="p", resourceClaims=[{"name": "g", "resourceClaimName": "new"}]),
     ]
     text = words(ks.pending(snapshot_of([*NODES, *objects]), **SEARCH))
-    assert re.search(f"held by (the standalone )?ResourceClaim {namespace}/held", text)
-    assert ("resourceClaimName" in text) == (namespace == "ml" and not is_owned)
+    assert f"held by ResourceClaim {namespace}/held" in text
 
 
 @pytest.mark.parametrize("queue", ["root", "team", "leaf"])

@@ -63,16 +63,6 @@ def test_unmatched_selector_gets_a_remedy_that_keeps_it(selector, remedy):
     assert answer.remedy == (remedy or "")
 
 
-@pytest.mark.parametrize("tolerations, is_named", [([], True), ([{"operator": "Exists"}], False)])
-def test_unready_node_names_the_agent_that_its_taint_excludes(tolerations, is_named):
-    sick = node("n1", taint="team")
-    sick["spec"]["taints"].append({"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"})
-    agent = workload("cni", 10, kind="DaemonSet", hostNetwork=True, tolerations=tolerations)
-    pod = bare_pod("web", 100, tolerations=[{"key": "team", "operator": "Exists"}])
-    remedy = only_cause([sick, agent, pod]).remedy
-    assert ("DaemonSet default/cni, let that tolerate team" in remedy) == is_named
-
-
 def test_pods_pinned_to_full_nodes_share_a_cause_that_names_the_nodes():
     objects = []
     for name in ("n1", "n2"):
