@@ -13,25 +13,25 @@ from typing import TYPE_CHECKING, Final
 
 from ....framework.build import build_cluster
 from ....framework.cycle.runtime import framework_for
+from ....framework.state.moves import bound_nodes
+from ....models.eviction_limits import EvictionLimits
 from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....models.lifecycle.node_states import issues_of
 from ....models.lifecycle.owners import renamed_pod
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import inadmissible, replay_moves
+from ....solver.steering.run import Guide, SteeredRun
 from ....solver.warm import start_from
 from ..why.pod_dependencies import with_group_members
-from ..why.witness import heuristic_plans
 from .change_sets import changed_fields
 from .pod_steps import pods_with_profile
 from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from ....framework.index.cluster import Cluster
-    from ....framework.state.moves import Move
-    from ....framework.state.state import State
     from ....solver.plans.outcome import SolvedRound
     from .step import Menu, Step, StepInputs
 
@@ -69,6 +69,7 @@ class IncrementalTrials:
         if changed is not None:
             self._trials.rounds += 1
             moved = [step.moved_pod for step in steps if step.moved_pod]
+            changed = replace(changed, limits=EvictionLimits(evictions=0))  # no further victims
             placed = self._extend_plan(build_cluster(changed, like=self._before.cluster), moved)
         if placed is None:
             return StepTrial(steps, TrialOutcome.OPEN, fixed_series=frozenset(), changes=changes)
@@ -77,51 +78,29 @@ class IncrementalTrials:
         )
 
     def _extend_plan(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
-        """Extend the plan by the subject, and then by the `moved` pods.
+        """Extend the plan by the subject, and then by the `moved` pods, with kube-scheduler's cycles.
 
         Those are running pods that the steps delete, and that are pending again in `cluster`. Return the node
         of each placed pod, or None on failure.
         """
         plan = start_from(self._before, cluster) or Outcome()  # the old plan, carried over to this cluster
-        moves, allocations = plan.moves, dict(plan.allocations)
-        placed = self._before.plan.placed()
-        state, error = replay_moves(cluster, moves, allocations)
-        if error:
+        replay = replay_moves(cluster, plan.moves, plan.allocations)
+        if replay.error:
             return None
+        run = SteeredRun(cluster, Guide({}))
+        run.state, run.moves, run.placed = replay.end, list(plan.moves), bound_nodes(plan.moves)
         for keys in (self._trials.inputs.subject.keys, *({key} for key in moved)):
-            extension = _first_admissible_extension(cluster, keys, moves, state)
-            if extension is None:
+            targets = [i for i in cluster.pending if cluster.pods[i].key in keys and i not in run.placed]
+            run.complete(with_group_members(cluster, targets))
+            if run.placed.keys().isdisjoint(targets):
                 return None
-            moves, allocations = moves + extension.moves, allocations | dict(extension.allocations)
-            placed = placed | {
-                cluster.pods[i].key: cluster.node_names[n] for i, n in extension.placed.items()
-            }
-            state, error = replay_moves(cluster, moves, allocations)
-            if error:
-                return None
-        return placed
-
-
-def _first_admissible_extension(
-    cluster: Cluster, keys: Iterable[str], moves: tuple[Move, ...], state: State
-) -> Outcome | None:
-    """Return a heuristic plan that places one of the pods `keys` after `moves`, which end in `state`.
-
-    `moves` and the new plan's moves must together follow the rules for preemption and pod groups.
-    """
-    indices = {cluster.pod_index[key] for key in keys if key in cluster.pod_index}
-    targets = indices.intersection(cluster.pending)
-    if not targets:
-        return None
-    to_place = [i for i in with_group_members(cluster, targets) if state.node_of[i] < 0]
-    to_place.sort(key=lambda i: i not in targets)  # the targets before the rest of their groups
-    for extension in heuristic_plans(cluster, to_place, after=state):
-        if targets.isdisjoint(extension.placed):
-            continue
-        violation = next(inadmissible(cluster, moves + extension.moves), None)
-        if not violation:
-            return extension
-    return None
+        plan = run.outcome()
+        if replay_moves(cluster, plan.moves, plan.allocations).error or any(
+            inadmissible(cluster, plan.moves)
+        ):
+            return None
+        added = {cluster.pods[i].key: cluster.node_names[n] for i, n in run.placed.items()}
+        return added | self._before.plan.placed()
 
 
 # -- choosing the sets to try --

@@ -1,8 +1,8 @@
 """Decide whether any admissible plan places a pod, or starts a pod group.
 
-Leaving other pods unscheduled is admissible, so the pod is first considered as the only pending pod. A
-scheduling cycle often finds a node at once (`witness`); otherwise the solver searches that small round. If
-this fails too, the search is repeated with the pending pods that could enable the placement
+Leaving other pods unscheduled is admissible, so the pod is first considered as the only pending pod.
+kube-scheduler's cycles often find a node at once (`witness`); otherwise the solver searches that small round.
+If this fails too, both are repeated with the pending pods that could enable the placement
 (`pod_dependencies`). If there are none, the first answer is final.
 
 The pod or group is the *subject*. `Snapshot.asked` names its pods, and the tier `ASKED` is 1 if one of
@@ -15,7 +15,6 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import TYPE_CHECKING
 
-from ....encoders.build import build_problem
 from ....framework.build import build_cluster
 from ....framework.definitions.resources import CPU
 from ....framework.planning.rights.obstacles import may_preempt_under_rights
@@ -29,10 +28,9 @@ from ....solver.plans.objective import evaluate_outcome
 from ....solver.plans.outcome import Outcome
 from ....solver.plans.replay import inadmissible, replay_moves
 from ....solver.plans.roles import with_roles
-from ....solver.search.tier_search import RoundSearch
 from ....solver.steering.run import Guide, SteeredRun, units_by_priority
 from .pod_dependencies import enabling_pods, pods_selected_by_rules, with_group_members
-from .witness import heuristic_plans, plans_after_another_pod
+from .witness import heuristic_plans
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -114,66 +112,48 @@ def placeable(snapshot: Snapshot, options: SolveOptions, like: Cluster | None = 
         time_limit=options.time_limit, workers=options.workers, seed=options.seed, tiers=n_tiers
     )
     pods_to_place = with_group_members(cluster, queried)  # a member may need the rest of its group
-    # First, try these as the only pending pods: by heuristics, and then with the solver.
-    queried_first = sorted(pods_to_place, key=lambda i: i not in queried)
-    for plan in heuristic_plans(cluster, queried_first):
-        answer = _replayed(cluster, plan, ignores_other_pending=True)
-        if answer.verdict is Verdict.YES:
-            return answer
-    subround = cluster.with_queue(pods_to_place)
-    search = _searched(subround, options, start)
-    if search.valuation.by_name()[ASKED]:
-        return _replayed(subround, search.best, ignores_other_pending=True)
-    # Second, add the pending pods that could enable it: one by heuristics, and then all with the solver.
-    enablers = enabling_pods(cluster, queried)
-    if search.bounds[ASKED] == 0 and not enablers:
-        return Placeability(Verdict.NO, cluster, Outcome(), ignores_other_pending=True)
-    selected = pods_selected_by_rules(cluster, pods_to_place, enablers)
-    if len(pods_to_place) == 1:
-        for plan in plans_after_another_pod(cluster, pods_to_place[0], enablers, frozenset(selected)):
-            answer = _replayed(cluster, plan, ignores_other_pending=False)
-            if answer.verdict is Verdict.YES:
-                return answer
-    if likely_enablers := _likely_enablers(cluster, enablers, selected):  # of many, try a few first
-        subround = cluster.with_queue([*pods_to_place, *likely_enablers])
+    # First, try these as the only pending pods.
+    answer = _decided(cluster, pods_to_place, (), options, start)
+    if answer.places or not (enablers := enabling_pods(cluster, queried)):
+        return answer
+    # Second, add the pending pods that could enable it. Of many, try a few first.
+    if likely_enablers := _likely_enablers(cluster, pods_to_place, enablers):
         seconds = _FIRST_ENABLERS_SHARE * (options.time_limit - (monotonic() - start))
-        search = _searched(subround, replace(options, time_limit=max(seconds, 0.1)), monotonic())
-        if search.valuation.by_name()[ASKED]:
-            return _replayed(subround, search.best, ignores_other_pending=False)
-    return _with_enablers(cluster, [*pods_to_place, *enablers], options, start)
+        hurried = replace(options, time_limit=max(seconds, 0.1))
+        if (answer := _decided(cluster, pods_to_place, likely_enablers, hurried, monotonic())).places:
+            return answer
+    return _decided(cluster, pods_to_place, enablers, options, start)
 
 
-def _searched(cluster: Cluster, options: SolveOptions, start: float) -> RoundSearch:
-    """Search a round without progress reports or initial plans; `start` is when its time limit began."""
-    search = RoundSearch(build_problem(cluster), options, None, start)
-    search.run([])
-    if search.interrupted:
-        raise KeyboardInterrupt
-    return search
+def _decided(
+    cluster: Cluster, pods: Sequence[int], enablers: Sequence[int], options: SolveOptions, start: float
+) -> Placeability:
+    """Decide with only some pods in the queue: by kube-scheduler's cycles, or else by the solver.
 
-
-def _with_enablers(cluster: Cluster, queue: list[int], options: SolveOptions, start: float) -> Placeability:
-    """Search the round whose queue has the subject and all its enabling pods."""
-    subround = cluster.with_queue(queue)
-    result = search_round(subround, Outcome(), options, None, start)
+    `start` is when the time limit began.
+    """
+    cluster, ignores_other_pending = cluster.with_queue([*pods, *enablers]), not enablers
+    for outcome in heuristic_plans(cluster, [*enablers[:1], *pods]):
+        if (answer := _replayed(cluster, outcome, ignores_other_pending=ignores_other_pending)).places:
+            return answer
+    result = search_round(cluster, Outcome(), options, None, start)
     if result.interrupted:
         raise KeyboardInterrupt
     if result.valuation.by_name()[ASKED]:
-        return _replayed(subround, result.best, ignores_other_pending=False)
-    upper_bound = result.bounds[ASKED].value
-    verdict = Verdict.NO if upper_bound == 0 else Verdict.OPEN
-    return Placeability(verdict, cluster, Outcome(), ignores_other_pending=False)
+        return _replayed(cluster, result.best, ignores_other_pending=ignores_other_pending)
+    verdict = Verdict.NO if result.bounds[ASKED].value == 0 else Verdict.OPEN
+    return Placeability(verdict, cluster, Outcome(), ignores_other_pending)
 
 
-def _likely_enablers(cluster: Cluster, enablers: Sequence[int], selected: Sequence[int]) -> list[int]:
+def _likely_enablers(cluster: Cluster, subject_pods: Sequence[int], enablers: Sequence[int]) -> list[int]:
     """Return the few enabling pods that are most likely to help; none if there are few enough to try all.
 
-    These are the pods `selected` by the subject's affinity terms or spread constraints, and the preemptors
+    These are the pods that the subject's affinity terms or spread constraints select, and the preemptors
     with the highest priority and the smallest CPU request.
     """
     if len(enablers) <= 2 * _FIRST_ENABLERS:
         return []
-    pods = cluster.pods
+    pods, selected = cluster.pods, pods_selected_by_rules(cluster, subject_pods, enablers)
     preemptors = [j for j in enablers if pods[j].preempts and group_of(cluster, j) is None]
     preemptors.sort(key=lambda j: (-pods[j].priority, pods[j].request[CPU], pods[j].cls))
     return [*dict.fromkeys((*selected[:_FIRST_ENABLERS], *preemptors[:_FIRST_ENABLERS]))]
@@ -186,12 +166,12 @@ def _replayed(cluster: Cluster, outcome: Outcome, *, ignores_other_pending: bool
         steered = SteeredRun(cluster, guide)
         steered.follow(units_by_priority(cluster, guide.nodes))
         steered.complete(list(guide.nodes))
-        outcome = with_roles(cluster, steered.outcome())
-    run = replay_moves(cluster, outcome.moves, outcome.allocations)
+        outcome = steered.outcome()
     valid = (
-        not run.error
+        not cluster.queried_pods.isdisjoint(outcome.placed)
+        and not (run := replay_moves(cluster, outcome.moves, outcome.allocations)).error
         and not next(inadmissible(cluster, outcome.moves), "")  # it yields the violated rules
-        and not cluster.queried_pods.isdisjoint(outcome.placed)
         and evaluate_outcome(cluster, outcome, end=run.end).within_limits  # the limits on evictions
     )
+    outcome = with_roles(cluster, outcome) if valid else Outcome()
     return Placeability(Verdict.YES if valid else Verdict.OPEN, cluster, outcome, ignores_other_pending)

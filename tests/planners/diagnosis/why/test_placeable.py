@@ -10,12 +10,12 @@ from kubestow.planners.diagnosis.why import placeable
 
 
 def test_interrupt_of_search_with_likely_enablers_is_raised(monkeypatch):
-    class InterruptedWithOtherPods(placeable.RoundSearch):
-        def run(self, candidates):
-            super().run(candidates)
-            self.state.interrupted = len(self.problem.cluster.pending) > 1
+    search_round = placeable.search_round
 
-    monkeypatch.setattr(placeable, "RoundSearch", InterruptedWithOtherPods)
+    def interrupted_with_other_pods(cluster, *arguments):
+        return replace(search_round(cluster, *arguments), interrupted=len(cluster.pending) == 2)
+
+    monkeypatch.setattr(placeable, "search_round", interrupted_with_other_pods)
     monkeypatch.setattr(placeable, "_FIRST_ENABLERS", 1)
     subject = pod("p").req(cpu="1").affinity("zone", {"app": "q"})
     enablers = pod("q").req(cpu="2").label(app="q").times(3)

@@ -1,14 +1,15 @@
-"""Pending pods that could help to place a pod, and plans built without a search."""
+"""Pending pods that could help to place a pod, and the plans that place it."""
 
-from itertools import chain
+from dataclasses import replace
 
 import pytest
 from support.builders.core import cluster, group, node, pod
 from support.builders.storage import claim as volume_claim
+from support.generators.why import OPTIONS
 
 from kubestow.framework.build import build_cluster
+from kubestow.planners.diagnosis.why.placeable import placeable
 from kubestow.planners.diagnosis.why.pod_dependencies import enabling_pods
-from kubestow.planners.diagnosis.why.witness import heuristic_plans, plans_after_another_pod
 from kubestow.solver.plans.replay import inadmissible, replay_moves
 
 P = pod("p").req(cpu="2").priority(10)
@@ -89,13 +90,9 @@ def test_enabling_pods_are_those_that_can_affect_placement(objects, expected):
         ),
     ],
 )
-def test_direct_plan_places_pod_without_search(objects, placed, evicted):
-    indexed = build_cluster(cluster(*objects))
-    p = indexed.pod_index["default/p"]
-    others = [i for i in indexed.pending if i != p]
-    plan = next(
-        chain(heuristic_plans(indexed, [p]), plans_after_another_pod(indexed, p, others, frozenset()))
-    )
+def test_plan_places_pod_with_the_pods_that_it_needs(objects, placed, evicted):
+    answer = placeable(replace(cluster(*objects), asked=("default/p",)), OPTIONS)
+    indexed, plan = answer.cluster, answer.outcome
     assert {indexed.pods[i].pod.name for i in plan.placed} == placed
     assert {indexed.pods[v].pod.name for v in plan.victims} == evicted
     assert not replay_moves(indexed, plan.moves, plan.allocations).error
@@ -105,7 +102,8 @@ def test_direct_plan_places_pod_without_search(objects, placed, evicted):
 def test_gang_goes_to_domain_with_capacity():
     nodes = [node("a", cpu="2").label(rack="r1"), node("b", cpu="4").label(rack="r2")]
     running = pod("v").req(cpu="3").on("b").priority(1)
-    indexed = build_cluster(cluster(*nodes, running, group("g", "rack", gang=2), P.member("g").times(2)))
-    plan = next(heuristic_plans(indexed, indexed.pending))
+    snapshot = cluster(*nodes, running, group("g", "rack", gang=2), P.member("g").times(2))
+    answer = placeable(replace(snapshot, asked=("default/p-0",)), OPTIONS)
+    indexed, plan = answer.cluster, answer.outcome
     assert {indexed.node_names[n] for n in plan.placed.values()} == {"b"}
     assert [indexed.pods[v].pod.name for v in plan.victims] == ["v"]
