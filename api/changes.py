@@ -90,7 +90,6 @@ def suggest(
     from ..instances.inputs.step_costs import load_costs
     from ..instances.node_groups.node_pools import unapplied_pools
     from ..instances.node_groups.templates import load_templates
-    from ..instances.what_if.apply import apply_changes
     from ..planners.diagnosis.suggest.question import suggest as find_suggestions
     from ..planners.diagnosis.suggest.suggest_options import SuggestOptions
 
@@ -110,7 +109,7 @@ def suggest(
     names = None if name is None else [name]
     options, cluster = search_options(search), planner_cluster(instance)
     answer = find_suggestions(
-        cluster.snapshot, names, request, options, apply_changes, progress, **progress_arguments(progress)
+        cluster.snapshot, names, request, options, progress, **progress_arguments(progress)
     )
     notes = (*cluster.notes, *unapplied_pools(cluster.snapshot))
     conditions = conditions_for_answer(answer, cluster.snapshot)

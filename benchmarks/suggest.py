@@ -4,7 +4,6 @@ from time import process_time
 from typing import Any
 
 from kubestow.instances.generators import generated
-from kubestow.instances.what_if.apply import apply_changes
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
 from kubestow.solver.options import SolveOptions
@@ -55,7 +54,7 @@ def measure(nodes: int, pods: int, subject: str) -> dict[str, Any]:
     start = process_time()
     # "asked" is the name of the pod or gang. Without names, all pending pods are the subject.
     names = None if subject == "all pending" else ["asked"]
-    document = suggest(snapshot, names, request, SolveOptions(workers=1, time_limit=600), apply_changes)
+    document = suggest(snapshot, names, request, SolveOptions(workers=1, time_limit=600))
     seconds = process_time() - start
     answers = document.answers
     best_suggestions = [answer.suggestions[0] for answer in answers]

@@ -14,7 +14,7 @@ from collections import defaultdict
 from dataclasses import replace
 from functools import partial
 from itertools import chain
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -23,6 +23,7 @@ from ....framework.definitions.plugin_reads import has_unlisted_filter
 from ....framework.rules.budgets import budgets
 from ....framework.rules.spread import hard_constraints
 from ....instances.node_groups.shapes import shapes_of
+from ....models.errors import KubestowError
 from ....models.inputs import step_costs
 from ....models.inputs.changes import (
     COPY_OF_NODE_PREFIX,
@@ -150,11 +151,19 @@ def _budget_steps(inputs: StepInputs) -> Iterator[Step]:
             )
 
 
+def node_group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
+    """Return the names of the node groups, each of which is given as a Node manifest."""
+    names = tuple(item.get("metadata", {}).get("name") for item in groups if item.get("kind") == "Node")
+    if not all(isinstance(name, str) for name in names):
+        raise KubestowError("--node-groups: a Node has no name")
+    return names
+
+
 def _add_node_steps(inputs: StepInputs) -> Iterator[Step]:
     """Yield a step that adds one node of each node group; without groups, a copy of each distinct node."""
     may_harm = _new_node_may_harm(inputs, inputs.subject.cluster.pending)
     may_harm_subject = _new_node_may_harm(inputs, pods_with_profile(inputs))
-    sources = inputs.node_groups or tuple(
+    sources = node_group_names(inputs.node_groups) or tuple(
         COPY_OF_NODE_PREFIX + name for name in _distinct_nodes(inputs.snapshot)
     )
     for source in sources:

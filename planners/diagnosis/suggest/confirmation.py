@@ -22,7 +22,6 @@ from .applying import Applied, apply_fix, rolling_owners
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ....models.inputs.changes import ChangeSet
     from ....models.plan import Plan
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import SolvedRound
@@ -45,15 +44,17 @@ class Confirmation:
     pods: frozenset[str]
     deadline: Deadline
 
-    def of(self, steps: Sequence[Step], changes: ChangeSet, inputs: StepInputs) -> Fix | None:
-        """Return the outcome of some steps' changes; None if they are invalid, or the time is too short."""
+    def of(self, steps: Sequence[Step], inputs: StepInputs) -> Fix | None:
+        """Return the outcome of some steps; None if they are invalid, or the time is too short."""
         workloads = rolling_owners(inputs.owners, (info.pod for info in inputs.subject.infos))
         may_extend = not any(step.kind == ROLLOUT and step.change for step in steps)
         with suppress(OutOfTime):
             if not (steps and self._has_time(TRY_ROUNDS)):
                 return None
             with self.deadline.enforced():
-                applied = apply_fix(inputs.snapshot, changes, workloads, may_extend=may_extend)
+                applied = apply_fix(
+                    inputs.snapshot, inputs.change_set(steps), workloads, may_extend=may_extend
+                )
             if applied and self._has_time(1):
                 return self._judged(steps, inputs, applied)
         return None

@@ -26,10 +26,10 @@ from ....solver.warm import start_from
 from ..why.pod_dependencies import with_group_members
 from .change_sets import changed_fields
 from .pod_steps import pods_with_profile
-from .trial import Feasibility, StepTrial, TrialOutcome, TrialRunner
+from .trial import StepTrial, TrialRunner
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Container, Iterator, Sequence
 
     from ....framework.index.cluster import Cluster
     from ....solver.plans.outcome import SolvedRound
@@ -44,63 +44,38 @@ _KINDS_NEEDING_EVICTIONS: Final = (step_costs.PRIORITY, step_costs.BUDGET)
 _GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_costs.TOPOLOGY_DROPPED)
 
 
-class IncrementalTrials:
-    """A substitute for `TrialRunner` that only extends the plan of the unchanged round.
+def quick_trial(trials: TrialRunner, before: SolvedRound, steps: tuple[Step, ...]) -> StepTrial:
+    """Try a set of steps by extending the plan `before`. A failure must not be used to rule out sets."""
+    placed: dict[str, str] = {}
+    if not trials.cutoff.expired and (changed := trials.validated_round(steps)):
+        trials.rounds += 1
+        changed = replace(changed, limits=EvictionLimits(evictions=0))  # no further victims
+        moved = ({step.moved_pod} for step in steps if step.moved_pod)  # they are pending again
+        cluster = build_cluster(changed, like=before.cluster)
+        placed = _extended_plan(before, cluster, trials.inputs.subject.keys, *moved)
+    return StepTrial(steps, frozenset(), placed, proven=False)
 
-    `before` is that solved round. A trial either helps or is undecided (OPEN), so it never rules out other
-    sets, and its `fixed_series` are not used.
+
+def _extended_plan(before: SolvedRound, cluster: Cluster, *wanted: Container[str]) -> dict[str, str]:
+    """Carry a plan over to a cluster, and add a pod of each `wanted` set with kube-scheduler's cycles.
+
+    Return the node of each placed pod, or nothing on failure.
     """
-
-    def __init__(self, trials: TrialRunner, before: SolvedRound) -> None:
-        self._trials = trials
-        self._before = before
-        self.unvalidated_round = trials.unvalidated_round  # the search calls it too
-
-    def feasibility(self, steps: Sequence[Step]) -> Feasibility:
-        """Return FEASIBLE if the plan can be extended after the steps, and OPEN otherwise."""
-        helps = self.run(tuple(steps)).outcome is TrialOutcome.HELPS
-        return Feasibility.FEASIBLE if helps else Feasibility.OPEN
-
-    def run(self, steps: tuple[Step, ...]) -> StepTrial:
-        """Try a set of steps."""
-        changes = self._trials.change_set(steps)
-        changed = None if self._trials.cutoff.expired else self._trials.validated_round(changes)
-        placed = None
-        if changed is not None:
-            self._trials.rounds += 1
-            moved = [step.moved_pod for step in steps if step.moved_pod]
-            changed = replace(changed, limits=EvictionLimits(evictions=0))  # no further victims
-            placed = self._extend_plan(build_cluster(changed, like=self._before.cluster), moved)
-        if placed is None:
-            return StepTrial(steps, TrialOutcome.OPEN, fixed_series=frozenset(), changes=changes)
-        return StepTrial(
-            steps, TrialOutcome.HELPS, fixed_series=frozenset(), changes=changes, placed=placed, proven=False
-        )
-
-    def _extend_plan(self, cluster: Cluster, moved: Sequence[str]) -> dict[str, str] | None:
-        """Extend the plan by the subject, and then by the `moved` pods, with kube-scheduler's cycles.
-
-        Those are running pods that the steps delete, and that are pending again in `cluster`. Return the node
-        of each placed pod, or None on failure.
-        """
-        plan = start_from(self._before, cluster) or Outcome()  # the old plan, carried over to this cluster
-        replay = replay_moves(cluster, plan.moves, plan.allocations)
-        if replay.error:
-            return None
-        run = SteeredRun(cluster, Guide({}))
-        run.state, run.moves, run.placed = replay.end, list(plan.moves), bound_nodes(plan.moves)
-        for keys in (self._trials.inputs.subject.keys, *({key} for key in moved)):
-            targets = [i for i in cluster.pending if cluster.pods[i].key in keys and i not in run.placed]
-            run.complete(with_group_members(cluster, targets))
-            if run.placed.keys().isdisjoint(targets):
-                return None
-        plan = run.outcome()
-        if replay_moves(cluster, plan.moves, plan.allocations).error or any(
-            inadmissible(cluster, plan.moves)
-        ):
-            return None
-        added = {cluster.pods[i].key: cluster.node_names[n] for i, n in run.placed.items()}
-        return added | self._before.plan.placed()
+    plan = start_from(before, cluster) or Outcome()
+    replay = replay_moves(cluster, plan.moves, plan.allocations)
+    if replay.error:
+        return {}
+    run = SteeredRun(cluster, Guide({}))
+    run.state, run.moves, run.placed = replay.end, list(plan.moves), bound_nodes(plan.moves)
+    for keys in wanted:
+        targets = [i for i in cluster.pending if cluster.pods[i].key in keys and i not in run.placed]
+        run.complete(with_group_members(cluster, targets))
+        if run.placed.keys().isdisjoint(targets):
+            return {}
+    plan = run.outcome()
+    if replay_moves(cluster, plan.moves, plan.allocations).error or any(inadmissible(cluster, plan.moves)):
+        return {}
+    return {cluster.pods[i].key: cluster.node_names[n] for i, n in run.placed.items()} | before.plan.placed()
 
 
 # -- choosing the sets to try --

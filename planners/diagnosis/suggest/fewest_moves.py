@@ -23,7 +23,6 @@ from ..why.placeable import options_for_step
 from ..why.pod_dependencies import enabling_pods, with_group_members
 from .blocking import depends_on_other_pods
 from .move_steps import move_step
-from .trial import TrialOutcome
 
 if TYPE_CHECKING:
     from collections.abc import Container, Sequence
@@ -71,7 +70,7 @@ class FewestMoves:
                 steps = fewer
             if not 0 < sum(step.cost for step in steps) < cost:
                 break
-            if (trial := self._trials.run(steps)).outcome is TrialOutcome.HELPS:
+            if (trial := self._trials.run(steps)).helps:
                 return trial
         return None
 

@@ -11,7 +11,6 @@ from itertools import islice
 from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.preemptor_priority import is_leaving
-from ....instances.what_if.apply import apply_changes
 from ....models.eviction_limits import EvictionLimits
 from ....models.fix_ranking import concession_of
 from ....models.inputs.step_costs import ADD_NODE, TERMINATING
@@ -23,7 +22,6 @@ from ...causes.facts import fact
 from ...causes.summary import SMALL_NODES
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
-from .change_sets import change_set_of
 from .confirmation import TRY_ROUNDS, Confirmation
 from .conflicts import Conflicts
 from .extensions import candidates
@@ -100,9 +98,7 @@ def with_fixes(
         subject = with_replicas(greedy, pods)
         wanted = SuggestOptions(less_important_may_wait=True, by_greedy=True).for_cause(cause.kind)
         confirmation = Confirmation(lambda: greedy, frozenset(pods), deadline)
-        question = SuggestQuestion(
-            snapshot, greedy, subject, (), wanted, options, apply_changes, cutoff, confirmation
-        )
+        question = SuggestQuestion(snapshot, greedy, subject, (), wanted, options, cutoff, confirmation)
         if subject.whole or len(subject.representatives) == 1:  # then the conflict holds for all its pods
             question.results.core = tuple(conflicts.before_plan.get(pods[0], ()))
         seconds = cutoff.remaining / (len(positions) - examined)
@@ -190,7 +186,7 @@ def _likely_fix(question: SuggestQuestion, cause: PendingCause, confirmation: Co
         return not (steps[0].subject_only or (steps[0].object in named and steps[0].kind != ADD_NODE))
 
     for steps in sorted(sets, key=is_guess)[:_MAX_TRIES]:
-        tried = confirmation.of(steps, change_set_of(inputs.snapshot, steps, "trial"), inputs)
+        tried = confirmation.of(steps, inputs)
         if tried and (tried.places or tried.stalls):
             return [tried]
     return []

@@ -18,13 +18,12 @@ from dataclasses import dataclass, field, replace
 from functools import cache, partial
 from itertools import chain
 from math import inf
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from ....framework.build import build_cluster
 from ....framework.rules.composites import job_of, leaves_of
 from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
-from ....models.errors import KubestowError
 from ....models.eviction_limits import EvictionLimits
 from ....models.fix_ranking import MANAGED_COST
 from ....models.progress import ignore_progress
@@ -44,10 +43,10 @@ from ...unchecked_proofs import note_unchecked
 from ..why.placeable import options_for_step
 from ..why.subjects import cause_of, find_subject, group_subject, unplaced_group, unplaced_subject
 from .blocking import core_of, steps_affecting
-from .change_sets import changed_fields
-from .cluster_steps import cluster_steps
+from .change_sets import change_set_of, changed_fields
+from .cluster_steps import cluster_steps, node_group_names
 from .confirmation import Confirmation
-from .extensions import IncrementalTrials, candidates
+from .extensions import candidates, quick_trial
 from .fewest_moves import FewestMoves
 from .group_steps import group_steps, priority_steps
 from .kubectl import kubectl_lines
@@ -61,7 +60,7 @@ from .trial import TrialRunner
 from .workload_steps import recreate_steps, resume_steps, rollout_steps
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Container, Iterable, Iterator, Sequence
 
     from ....models.fix_ranking import Rank
     from ....models.pending import Fix
@@ -73,7 +72,7 @@ if TYPE_CHECKING:
     from ....solver.plans.outcome import SolvedRound
     from ..why.reasons import Subject
     from .suggest_options import SuggestOptions
-    from .trial import ApplyChanges, StepTrial
+    from .trial import StepTrial
 
 _FIRST_ROUND_SHARE: Final = 0.4
 """The share of the time for the best plan of the unchanged round."""
@@ -92,7 +91,6 @@ def suggest(
     names: Sequence[str] | None,
     options: SuggestOptions,
     solve_options: SolveOptions,
-    apply_changes: ApplyChanges,
     progress: ProgressCallback | None = None,
     *,
     watch: ProgressListener = ignore_progress,
@@ -107,8 +105,6 @@ def suggest(
         unscheduled, with equivalent ones merged.
     solve_options : SolveOptions
         Its `time_limit` covers the whole command. Subjects that are not decided by then are reported as open.
-    apply_changes : function
-        Applies changes to a snapshot (`instances.what_if.apply.apply_changes`).
     waited : float
         Seconds that it took to read the input.
 
@@ -118,7 +114,7 @@ def suggest(
         If a name matches nothing pending, or the round needs an unsupported feature.
     """
     start, cutoff = monotonic(), Deadline.after(solve_options.time_limit)
-    _group_names(options.node_groups)  # invalid groups are an error even if no time is left
+    node_group_names(options.node_groups)  # invalid groups are an error even if no time is left
     if solve_options.limits:  # move the eviction limits into the snapshot, so that every trial has them
         snapshot = replace(snapshot, limits=solve_options.limits)
     solve_options = replace(solve_options, limits=EvictionLimits(), prefer="none")
@@ -135,9 +131,7 @@ def suggest(
         wanted = options.for_cause(cause.kind) if cause else options
         confirmation = Confirmation(greedy, subject.keys.union(alike), end)
         questions.append(
-            SuggestQuestion(
-                snapshot, before, subject, alike, wanted, solve_options, apply_changes, cutoff, confirmation
-            )
+            SuggestQuestion(snapshot, before, subject, alike, wanted, solve_options, cutoff, confirmation)
         )
     answers = {question: question.answer(placed) for question in questions}
     largest_first = sorted(
@@ -226,14 +220,6 @@ def subjects_of(
         yield subject, () if subject.whole else tuple(cluster.pods[i].key for i in others)
 
 
-def _group_names(groups: Sequence[Mapping[str, Any]]) -> tuple[str, ...]:
-    """Return the names of the node groups, each of which is given as a Node manifest."""
-    names = tuple(item.get("metadata", {}).get("name") for item in groups if item.get("kind") == "Node")
-    if not all(isinstance(name, str) for name in names):
-        raise KubestowError("--node-groups: a Node has no name")
-    return names
-
-
 @dataclass(eq=False)
 class SuggestQuestion:
     """The search for suggestions for one pod or pod group. It has an answer even before it has run.
@@ -256,7 +242,6 @@ class SuggestQuestion:
     equivalent_pods: tuple[str, ...]
     options: SuggestOptions
     solve_options: SolveOptions
-    apply_changes: ApplyChanges
     cutoff: Deadline = NEVER
     confirmation: Confirmation | None = None
     tried: dict[StepTrial, Fix] = field(default_factory=dict)
@@ -271,8 +256,7 @@ class SuggestQuestion:
         running = frozenset(cluster.pods[v].key for v in cluster.bound if not cluster.pods[v].terminating)
         on_nodes = (running - {item.pod for item in plan.evictions}) | plan.placed().keys()
         protected = frozenset[str]() if options.others_may_wait else on_nodes - self.subject.keys
-        groups = _group_names(options.node_groups)
-        inputs = StepInputs(self.snapshot, self.subject, options.costs, groups)
+        inputs = StepInputs(self.snapshot, self.subject, options.costs, options.node_groups)
         if options.less_important_may_wait:
             protected = frozenset(key for key in protected if not inputs.outranks(key))
         return replace(inputs, movable=running - protected, protected=protected)
@@ -284,16 +268,8 @@ class SuggestQuestion:
         if self.cutoff.expired:
             return False
         deadline = min(Deadline.after(seconds), self.cutoff)
-        groups = self.options.node_groups
         trials = TrialRunner(
-            inputs,
-            self.menu,
-            self.solve_options,
-            self.apply_changes,
-            deadline,
-            self.cutoff,
-            groups,
-            by_greedy=self.options.by_greedy,
+            inputs, self.menu, self.solve_options, deadline, self.cutoff, self.options.by_greedy
         )
         is_slow = plan.status != "OPTIMAL" or _MIN_ROUNDS * plan.stats.wall_seconds > seconds
         with Interruption() as interruption:
@@ -305,7 +281,7 @@ class SuggestQuestion:
         """Find a core, and then sets of steps that help: by quick trials if wanted, else by full ones."""
         inputs, menu, results = trials.inputs, trials.menu, self.results
         report = partial(watch, f"trying changes for {self.subject.name}: sets of steps")
-        stalls = partial(self._stalls, trials)
+        stalls = partial(self._stalls, inputs)
         if not results.core:
             core_options = options_for_step(self.solve_options, trials.deadline, _CORE_SHARE)
             results.core = core_of(self.subject, core_options, self.cutoff, counting_only=quickly)
@@ -313,17 +289,17 @@ class SuggestQuestion:
         if quickly and needed != [] and trials.deadline.remaining > 0:
             sets = candidates(inputs, menu, self.before)
             useful = (steps for steps in sets if needed is None or not set(steps).isdisjoint(needed))
-            search = StepSetSearch(trials, IncrementalTrials(trials, self.before), results, report, stalls)
+            search = StepSetSearch(trials, partial(quick_trial, trials, self.before), results, report, stalls)
             search.run_among(useful, self.options.alternatives)
         if not results.helpful_trials:
             moves = FewestMoves(trials, self.before.plan, self.solve_options, results.core)
-            StepSetSearch(trials, trials, results, report, stalls).run(
+            StepSetSearch(trials, trials.run, results, report, stalls).run(
                 self.options.alternatives, moves, _MAX_GREEDY_TRIALS if self.options.by_greedy else inf
             )
 
-    def _stalls(self, runner: TrialRunner, trial: StepTrial) -> bool:
+    def _stalls(self, inputs: StepInputs, trial: StepTrial) -> bool:
         """Confirm a helpful trial, and return whether a rollout stalls after it."""
-        if self.confirmation and (tried := self.confirmation.of(trial.steps, trial.changes, runner.inputs)):
+        if self.confirmation and (tried := self.confirmation.of(trial.steps, inputs)):
             self.tried[trial] = tried
             return bool(tried.stalls)
         return False
@@ -404,7 +380,8 @@ class SuggestQuestion:
 
     def suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
         """Convert a successful trial into a suggestion of the answer."""
-        changes = replace(trial.changes, name=name, title="; ".join(step.text for step in trial.steps))
+        changes = change_set_of(self.snapshot, trial.steps, name, self.options.node_groups)
+        changes = replace(changes, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         fix = self.tried.get(trial)
         return Suggestion(

@@ -27,7 +27,6 @@ from .master import MasterProblem
 from .quota_steps import charge_unit, with_quota_increases
 from .requests import estimate_largest_request, with_amount
 from .step import levels_of
-from .trial import Feasibility, TrialOutcome
 
 if TYPE_CHECKING:
     from collections import Counter
@@ -35,7 +34,6 @@ if TYPE_CHECKING:
 
     from ....instances.gangs.quota_edits import Increase
     from ..why.reasons import Reason
-    from .extensions import IncrementalTrials
     from .fewest_moves import FewestMoves
     from .step import Step
     from .trial import StepTrial, TrialRunner
@@ -79,8 +77,8 @@ class StepSetSearch:
     ----------
     trials : TrialRunner
         Has the menu and the deadline.
-    runner : TrialRunner or IncrementalTrials
-        Runs the trials. `IncrementalTrials` is quicker, but its failures prove nothing.
+    run_trial : function
+        `TrialRunner.run`, or for `run_among` a quicker one whose failures prove nothing.
     results : SuggestResults
         Receives each result as soon as it is found. Its `core` is an input: only sets that affect it are
         proposed.
@@ -93,7 +91,7 @@ class StepSetSearch:
     def __init__(
         self,
         trials: TrialRunner,
-        runner: TrialRunner | IncrementalTrials,
+        run_trial: Callable[[tuple[Step, ...]], StepTrial],
         results: SuggestResults,
         on_progress: Callable[[int], None],
         stalls: Callable[[StepTrial], bool],
@@ -105,7 +103,8 @@ class StepSetSearch:
         self._inputs = trials.inputs
         self._menu = trials.menu
         self._deadline = trials.deadline
-        self._runner = runner
+        self._trials = trials
+        self._run_trial = run_trial
         self._master = MasterProblem(trials.menu, trials.options.seed)
         self._on_progress = on_progress
         self._all_cuts_proven = True
@@ -153,8 +152,8 @@ class StepSetSearch:
                 return False
             results.n_tried += 1
             self._on_progress(results.n_tried)
-            trial = self._runner.run(steps)
-            if trial.outcome is TrialOutcome.HELPS:
+            trial = self._run_trial(steps)
+            if trial.helps:
                 # If cheaper moves come first, the master proposes this set again.
                 self._record(moves.cheaper_than(trial.cost) or trial, moves)
                 if not steps:  # no change is needed, and nothing is cheaper
@@ -162,7 +161,7 @@ class StepSetSearch:
                     return False
             else:
                 # An undecided set is excluded too, so that the search goes on.
-                self._all_cuts_proven &= trial.proven and trial.outcome is not TrialOutcome.OPEN
+                self._all_cuts_proven &= trial.proven
                 self._master.rule_out(levels_of(self._strengthen_cut(trial)), trial.fixed_series)
         return True
 
@@ -201,7 +200,7 @@ class StepSetSearch:
                 return
             results.n_tried += 1
             self._on_progress(results.n_tried)
-            if (trial := self._runner.run(steps)).outcome is TrialOutcome.HELPS:
+            if (trial := self._run_trial(steps)).helps:
                 results.helpful_trials.append(self._with_minimal_amounts(trial))
                 results.is_proven_cheapest.append(False)
                 self._stalls(results.helpful_trials[-1])
@@ -265,37 +264,22 @@ class StepSetSearch:
         return low
 
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
-        """Whether a larger set of steps fails in the same way as the trial.
+        """Whether a larger set of steps fails, with a proof that is at least as strong as the trial's.
 
-        The cut of the larger set reuses the trial's `fixed_series`, so its proof must be at least as strong.
-
-        A `TrialOutcome` is the conclusion of a whole trial. A `Feasibility` is the result of its first, quick
-        check, which asks whether any plan places the subject and evicts no protected pod. The outcome
-        INFEASIBLE has three possible proofs, which `trial.feasibility` tells apart:
-
-        - NEVER: no such plan exists, whichever other pods are pending.
-        - INFEASIBLE: none exists with this round's other pending pods.
-        - FEASIBLE: such plans exist, but a later check found that each leaves a protected pod pending.
+        It must be, because the cut of the larger set reuses the trial's `fixed_series`.
         """
-        if trial.outcome is TrialOutcome.INFEASIBLE:
-            feasibility = self._runner.feasibility(steps)
-            if feasibility is Feasibility.NEVER:  # the strongest proof
-                return True
-            # INFEASIBLE cannot replace NEVER. After NEVER, `fixed_series` omits the series that may harm only
-            # other pending pods. If the proof depended on those pods, the cut could exclude a set that helps.
-            if feasibility is Feasibility.INFEASIBLE and trial.feasibility is Feasibility.INFEASIBLE:
-                return True
-            if trial.feasibility is not Feasibility.FEASIBLE:  # the trial rested on the quick check alone
-                return False
-            # The trial passed the quick check, and failed because it would displace other pending pods. Only
-            # a full trial can show that again.
+        if trial.is_unplaceable:  # the quick check has proven it, and a full trial could only be weaker
+            failure = self._trials.check_placeable(steps, self._trials.unvalidated_round(steps))
+            return bool(failure and failure.is_unplaceable and failure.fixed_series <= trial.fixed_series)
         levels = levels_of(steps)
         # A set that includes a helpful one very likely helps too. Only a proven cut is worth that trial.
         if not trial.proven and any(levels >= helpful for helpful in self._helpful_levels):
             return False
-        if (outcome := self._runner.run(steps).outcome) is TrialOutcome.HELPS:
+        if (larger := self._run_trial(steps)).helps:
             self._helpful_levels.append(levels)
-        return outcome is trial.outcome
+        return (
+            not larger.helps and larger.proven >= trial.proven and larger.fixed_series <= trial.fixed_series
+        )
 
     def _in_menu_order(self, steps: Iterable[Step]) -> tuple[Step, ...]:
         chosen = set(steps)
@@ -329,23 +313,18 @@ class StepSetSearch:
         """Return the helpful trial in which a step lowers its request as little as possible.
 
         Requests are counted in the units of `step.request`. The given trial has the minimum, and helps. The
-        bisection first tries the largest request with which any plan, even a poor one, places the subject,
-        and then the largest that fits beside the other pods that the trial has placed.
+        bisection first tries the largest request that fits in the free capacity, and then the largest that
+        fits beside the other pods that the trial has placed.
         """
         assert step.request is not None
         if self._deadline.remaining <= 0:
             return trial  # a larger request counts only after a trial of its own
-        variant, low = partial(with_amount, self._inputs, step), step.request.min_units
-
-        def is_feasible(n_units: int) -> bool:
-            return self._runner.feasibility(_replacing(trial, variant(n_units))) is Feasibility.FEASIBLE
-
-        changed_round = self._runner.unvalidated_round(trial.steps)  # the trial has validated it
+        changed_round = self._trials.unvalidated_round(trial.steps)  # the trial has validated it
         estimate = partial(estimate_largest_request, self._inputs, step.request, changed_round)
-        guess, beside_others = estimate(), estimate(trial.placed.items())
-        # If the guess is right, two checks confirm it.
-        high = self._largest(low, step.request.max_units, is_feasible, (guess, guess + 1))
-        return self._last_helpful(trial, variant, low, high, (high, beside_others, beside_others + 1))
+        # If an estimate is right, two trials confirm it.
+        guesses = (n + k for n in (estimate(), estimate(trial.placed.items())) for k in (0, 1))
+        variant = partial(with_amount, self._inputs, step)
+        return self._last_helpful(trial, variant, step.request.min_units, step.request.max_units, guesses)
 
     def _last_helpful(
         self,
@@ -359,12 +338,9 @@ class StepSetSearch:
         trials = {low: trial}
 
         def helps(number: int) -> bool:
-            trials[number] = self._runner.run(_replacing(trial, variant(number)))
-            return trials[number].outcome is TrialOutcome.HELPS
+            changed = variant(number)
+            steps = tuple(changed if step.series == changed.series else step for step in trial.steps)
+            trials[number] = self._run_trial(steps)
+            return trials[number].helps
 
         return trials[self._largest(low, high, helps, guesses)]
-
-
-def _replacing(trial: StepTrial, step: Step) -> tuple[Step, ...]:
-    """Return a trial's steps, with `step` in place of the one of its series."""
-    return tuple(step if each.series == step.series else each for each in trial.steps)

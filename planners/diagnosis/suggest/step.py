@@ -8,22 +8,23 @@ from __future__ import annotations
 from collections import Counter
 from dataclasses import dataclass, replace
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ....models.fix_ranking import LOSSES, Rank, rank_of
 from ....models.lifecycle.daemons import belongs_to_node, is_daemon
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.pending import SuggestedStep
 from ..why.reasons.base import listed
+from .change_sets import change_set_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable
+    from collections.abc import Collection, Iterable, Mapping
     from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
     from ....instances.gangs.quota_edits import Increase
     from ....models.fix_ranking import RankedStep
-    from ....models.inputs.changes import Change
+    from ....models.inputs.changes import Change, ChangeSet
     from ....models.inputs.step_costs import StepCosts
     from ....models.snapshot import Snapshot
     from ..why.reasons import Subject
@@ -163,9 +164,8 @@ class StepInputs:
     snapshot : Snapshot
     subject : Subject
     costs : StepCosts
-    node_groups : tuple of str
-        The names of the node groups from which nodes can be added. If empty, copies of existing nodes are
-        added.
+    node_groups : tuple of mapping
+        The node groups from which nodes can be added. If empty, copies of existing nodes are added.
     movable, protected : frozenset of str
         Keys of the running pods that may be evicted, and of the pods that a change must not harm.
     """
@@ -173,7 +173,7 @@ class StepInputs:
     snapshot: Snapshot
     subject: Subject
     costs: StepCosts
-    node_groups: tuple[str, ...] = ()
+    node_groups: tuple[Mapping[str, Any], ...] = ()
     movable: frozenset[str] = frozenset()
     protected: frozenset[str] = frozenset()
 
@@ -200,6 +200,10 @@ class StepInputs:
         if self.costs.has_own_prices:
             return rank_of((), falls_short=falls_short)._replace(cost=sum(step.cost for step in steps))
         return rank_of(steps, falls_short=falls_short, is_partial=is_partial)
+
+    def change_set(self, steps: Iterable[Step]) -> ChangeSet:
+        """Return steps as a scenario for `what-if`."""
+        return change_set_of(self.snapshot, steps, "trial", self.node_groups)
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

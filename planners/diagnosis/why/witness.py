@@ -35,10 +35,11 @@ def heuristic_plans(cluster: Cluster, pods: Sequence[int]) -> Iterator[Outcome]:
     for v in victims:
         run.state.remove(v)
     run.complete(pods)
-    free, evicted = cluster.allocatable - run.state.requested, []
+    free, used_nodes = cluster.allocatable - run.state.requested, set(run.placed.values())
+    evicted = []
     for info in sorted((cluster.pods[v] for v in victims), key=lambda info: -info.priority):
         node, usage = info.initial_node, cluster.usage[info.index]
-        if node in run.placed.values() and (free[:, node] < usage).any():
+        if node in used_nodes and (free[:, node] < usage).any():
             evicted.append(info.index)
         else:
             free[:, node] -= usage

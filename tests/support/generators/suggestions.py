@@ -63,7 +63,7 @@ def suggestion_question(seed, max_series=4):
     subject, equivalent_pods = rng.choice(subjects)
     options = SuggestOptions(others_may_wait=rng.random() < 0.4, costs=StepCosts(max_skew=2, budget=1))
 
-    question = SuggestQuestion(snapshot, before, subject, equivalent_pods, options, OPTIONS, apply_changes)
+    question = SuggestQuestion(snapshot, before, subject, equivalent_pods, options, OPTIONS)
     menu = menu_of(question.inputs)
     chosen = {step.series for step in menu.steps if step.supplies and step.consequences}
     others = sorted(menu.series.keys() - chosen)

@@ -7,7 +7,6 @@ from support.builders.core import budget, cluster, group, node, pod
 from support.generators.whole_groups import all_whole
 from support.sweeps import seeds
 
-from kubestow.instances.what_if.apply import apply_changes
 from kubestow.models.inputs.step_costs import StepCosts
 from kubestow.planners.diagnosis.suggest.question import suggest
 from kubestow.planners.diagnosis.suggest.suggest_options import SuggestOptions
@@ -21,7 +20,7 @@ OPTIONS = SolveOptions(workers=1, time_limit=60)
 
 def answer_for(snapshot, name="w0", **costs):
     options = SuggestOptions(alternatives=1, costs=StepCosts(costs=costs))
-    return suggest(snapshot, [name], options, OPTIONS, apply_changes).answers[0]
+    return suggest(snapshot, [name], options, OPTIONS).answers[0]
 
 
 def fragmented(seed):

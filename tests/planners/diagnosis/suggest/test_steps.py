@@ -35,7 +35,7 @@ MEMBER = pod("m").req(cpu="2").member("g")
 def run_suggest(objects, name="p", **options):
     snapshot = cluster(*objects)
     names = None if name is None else [name]
-    return suggest(snapshot, names, SuggestOptions(**options), OPTIONS, apply_changes)
+    return suggest(snapshot, names, SuggestOptions(**options), OPTIONS)
 
 
 def costs_for(*kinds):
@@ -142,7 +142,7 @@ def test_pdb_and_priority_steps_need_others_may_wait():
     answers = {}
     for others_may_wait in (False, True):
         options = SuggestOptions(costs=menu, others_may_wait=others_may_wait)
-        [answers[others_may_wait]] = suggest(snapshot, ["p"], options, OPTIONS, apply_changes).answers
+        [answers[others_may_wait]] = suggest(snapshot, ["p"], options, OPTIONS).answers
     assert answers[False].answer == "nothing"
     assert step_kinds(answers[True]) == [["budget"], ["priority"]]
     assert [each.evicted for each in answers[True].suggestions] == [("default/on-n",)] * 2
@@ -161,7 +161,7 @@ def test_idle_claim_is_deallocated_if_post_filter_is_disabled():
     ]
     snapshot = cluster(*objects, configuration={"profiles": [{"plugins": off}]})
     options = SuggestOptions(costs=costs_for("deallocate", "request"))
-    [answer] = suggest(snapshot, ["p"], options, OPTIONS, apply_changes).answers
+    [answer] = suggest(snapshot, ["p"], options, OPTIONS).answers
     assert step_kinds(answer) == [["deallocate"]]
     assert answer.suggestions[0].steps[0].object == "ResourceClaim default/idle"
 
@@ -277,7 +277,7 @@ def test_kept_pods_come_first_and_are_never_evicted():
 def test_answer_is_open_without_time():
     snapshot = cluster(BIG.taint("dedicated"), P)
     no_time = replace(OPTIONS, time_limit=1e-6)
-    [answer] = suggest(snapshot, ["p"], SuggestOptions(), no_time, apply_changes).answers
+    [answer] = suggest(snapshot, ["p"], SuggestOptions(), no_time).answers
     assert (answer.answer, answer.complete, answer.suggestions) == ("open", False, ())
 
 
@@ -302,9 +302,7 @@ def test_no_expensive_call_starts_after_the_time_limit(monkeypatch, limit):
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
     snapshot = cluster(BIG.taint("dedicated"), *distinct_pods, *replicas)
     with use_clock(lambda: float(len(started))):
-        document = suggest(
-            snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit), apply_changes
-        )
+        document = suggest(snapshot, None, SuggestOptions(), replace(OPTIONS, time_limit=limit))
     assert len(started) == limit
     assert len(document.answers) == len(distinct_pods) + 1  # the replicas share one answer
     # `menu` is the number of steps that were offered for a pod, and 0 if the pod was not examined.
@@ -316,7 +314,7 @@ def test_no_expensive_call_starts_after_the_time_limit(monkeypatch, limit):
     assert any("raise --time-limit" in str(line) for line in second_section.summary)
 
 
-def test_hopeless_pod_is_answered_before_a_trial_uses_up_the_time():
+def test_hopeless_pod_is_answered_before_a_trial_uses_up_the_time(monkeypatch):
     """Above 30 nodes, all pods are first screened by quick proofs that need no trial (a solve with changes).
 
     That shows that no toleration helps p, whose selector matches no node. The replicas come first otherwise,
@@ -328,13 +326,12 @@ def test_hopeless_pod_is_answered_before_a_trial_uses_up_the_time():
         trials.append(changes)
         return apply_changes(snapshot, changes)
 
+    monkeypatch.setattr("kubestow.planners.diagnosis.suggest.trial.apply_changes", slow_changes)
     nodes = [node(f"n{k}", cpu="8").taint("dedicated") for k in range(31)]
     replicas = [pod(f"replica-{k}").req(cpu="2") for k in range(2)]
     snapshot = cluster(*nodes, *replicas, P.select(disk="ssd"))
     with use_clock(lambda: 100.0 * len(trials)):
-        document = suggest(
-            snapshot, None, SuggestOptions(costs=costs_for("toleration")), OPTIONS, slow_changes
-        )
+        document = suggest(snapshot, None, SuggestOptions(costs=costs_for("toleration")), OPTIONS)
     answers = {answer.subject: answer.answer for answer in document.answers}
     assert (answers["Pod default/p"], len(trials)) == ("nothing", 1)
 
@@ -347,7 +344,7 @@ def test_core_search_starts_no_query_after_the_cutoff():
 
 def test_missing_claim_is_answered_without_a_trial():
     raw = [*ecosystem.nodes(a1x=4), *ecosystem.pods("p", 1, volumes=[LOST_VOLUME])]
-    [answer] = suggest(snapshot_of(raw), ["p-0"], SuggestOptions(), OPTIONS, apply_changes).answers
+    [answer] = suggest(snapshot_of(raw), ["p-0"], SuggestOptions(), OPTIONS).answers
     assert (answer.answer, answer.trials) == ("nothing", 0)
     assert answer.blocking == ("PersistentVolumeClaim lost is not in the input",)
 
@@ -367,9 +364,7 @@ def test_pod_is_moved_only_if_it_fits_elsewhere(spare, steps):
     web["metadata"]["ownerReferences"] = [owner]
     pinned = ecosystem.pods("p", 1, nodeSelector={ecosystem.HOST: "a1x"})
     snapshot = snapshot_of([*ecosystem.nodes(a1x=1, a1y=spare), web, *pinned])
-    [answer] = suggest(
-        snapshot, ["p-0"], SuggestOptions(costs=costs_for("move")), OPTIONS, apply_changes
-    ).answers
+    [answer] = suggest(snapshot, ["p-0"], SuggestOptions(costs=costs_for("move")), OPTIONS).answers
     assert step_kinds(answer) == steps
     assert all(item.kubectl[1].endswith("/default/pods/web-0/eviction -f -") for item in answer.suggestions)
 
@@ -382,7 +377,7 @@ def test_quick_trial_keeps_the_best_plan_and_claims_no_proof(monkeypatch):
     snapshot = cluster(node("n", cpu="2"), BIG.taint("dedicated"), P, pod("first").req(cpu="2").priority(20))
     monkeypatch.setattr("kubestow.planners.diagnosis.suggest.question.SMALL_NODES", 0)
     monkeypatch.setattr("kubestow.planners.diagnosis.suggest.question._MIN_ROUNDS", 10**9)
-    best = suggest(snapshot, ["p"], SuggestOptions(), OPTIONS, apply_changes).answers[0].suggestions[0]
+    best = suggest(snapshot, ["p"], SuggestOptions(), OPTIONS).answers[0].suggestions[0]
     assert ([step.kind for step in best.steps], best.placed) == (["toleration"], {"default/p": "big"})
     assert (best.left_out, best.cheapest, best.proven) == ((), False, False)
 
