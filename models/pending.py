@@ -250,11 +250,12 @@ class PendingCause(SparseModel):
     """A root cause, the pods that it keeps pending, and their fixes. The `remedy` has not been tried.
 
     `text` and `remedy` put `fact` into words. `fixes` is None unless the search for them gave an answer.
-    `unconfirmed` is the best change that is no fix, if it is worth checking. `conflict` has the rules that
-    together keep its first workload pending, if they were proven.
+    `unconfirmed` is the best change that is no fix, if it is worth checking; `unconfirmed_first` is set if it
+    works and ranks before the fixes. `conflict` has the rules that together keep its first workload pending,
+    if they were proven.
     """
 
-    omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed", "conflict")
+    omitted_if_none = ("remedy", "fact", "details", "fixes", "unconfirmed", "unconfirmed_first", "conflict")
 
     kind: CauseKind
     text: str = ""
@@ -264,6 +265,7 @@ class PendingCause(SparseModel):
     details: CauseDetails | None = None
     fixes: tuple[Fix, ...] | None = None
     unconfirmed: Fix | None = None
+    unconfirmed_first: bool | None = None
     conflict: tuple[ConflictRule, ...] | None = None
 
 

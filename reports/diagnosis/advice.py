@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from ...models.fix_ranking import MANAGED_COST, Concession, Rank, concession_of, rank_of
+from ...models.fix_ranking import Concession, concession_of
 from ...models.inputs.step_costs import ADD_NODE, MOVE, REPAIR
 from ...models.pending import Fix, Manager, PendingCause, Stall, SuggestedStep
 from ...models.plan_model import VerdictCondition
@@ -25,7 +25,7 @@ def advice_lines(cause: PendingCause, n_pods: int) -> list[str]:
     lines = _fix_lines(_fix_text(fix, n_pods) for fix in fixes)
     if change := cause.unconfirmed:
         doubt = doubt_text(change) or "it could not be tried"
-        position = 0 if _managed_change_is_best(cause) else len(lines)
+        position = 0 if cause.unconfirmed_first else len(lines)
         lines.insert(position, f"{CHECK}: {_fix_text(change, n_pods)}; but {doubt}")
     checks = [f"{CHECK}: {cause.remedy}"] if cause.remedy else []
     return checks + lines if fixes and _drops_rule(best_changes(cause)[0]) else lines + checks
@@ -35,21 +35,9 @@ def _drops_rule(fix: Fix) -> bool:
     return concession_of(fix.steps) is Concession.DROPS
 
 
-def _managed_change_is_best(cause: PendingCause) -> bool:
-    """Whether the unconfirmed change works, and ranks before any fix."""
-    if not ((change := cause.unconfirmed) and change.works):
-        return False
-
-    def rank(fix: Fix) -> Rank:
-        own = rank_of(fix.steps, is_partial=fix.places < len(cause.pods))
-        return own._replace(cost=own.cost + MANAGED_COST * (fix is change))
-
-    return not cause.fixes or rank(change) < rank(cause.fixes[0])
-
-
 def best_changes(cause: PendingCause) -> Sequence[Fix]:
     """Return a cause's fixes, or a better change that only its manager keeps from being one."""
-    return (cause.unconfirmed,) if cause.unconfirmed and _managed_change_is_best(cause) else cause.fixes or ()
+    return (cause.unconfirmed,) if cause.unconfirmed and cause.unconfirmed_first else cause.fixes or ()
 
 
 def command_lines(fixes: Sequence[Fix | DrainFix], max_lines: int | None = None) -> list[str]:

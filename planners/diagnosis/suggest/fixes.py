@@ -18,14 +18,13 @@ from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.pod_removal import without_pods
 from ....models.pending import Fix
 from ....solver.api import solve_greedy_round
-from ...causes.facts import fact
 from ...causes.summary import SMALL_NODES
 from ...interruption import Interruption
 from ..why.placeable import options_for_step
 from .confirmation import TRY_ROUNDS, Confirmation
 from .conflicts import Conflicts
 from .extensions import candidates
-from .question import SuggestQuestion, menu_of, subjects_of
+from .question import SuggestQuestion, fact_without_fix, menu_of, subjects_of
 from .suggest_options import SuggestOptions
 
 if TYPE_CHECKING:
@@ -49,7 +48,6 @@ _COUNTING_ROUNDS: Final = 3
 _CHECK_ROUNDS: Final = 4
 """The greedy rounds that are kept for checking the search's suggestions."""
 _MAX_TRIES: Final = 2
-_LARGER_NODE: Final = (fact("larger-node"),)
 _CONFLICT_SHARE: Final = 1 / 3
 """The largest share of the time for the conflicts."""
 
@@ -115,9 +113,12 @@ def with_fixes(
             ]
         fixes = tuple(each for each in changes if each.works and not each.manager)
         is_answered = fixes or (question.results.complete and not question.results.helpful_trials)
-        if cause.kind == "size" and cause.fact and not (changes or cause.fact.also):
-            cause = cause.model_copy(update={"fact": cause.fact.model_copy(update={"also": _LARGER_NODE})})
-        update = {"fixes": fixes if is_answered else None, "unconfirmed": _worth_checking(changes, fixes)}
+        update = {
+            "fact": cause.fact if changes or not cause.fact else fact_without_fix(cause.kind, cause.fact),
+            "fixes": fixes if is_answered else None,
+            "unconfirmed": _worth_checking(changes, fixes),
+            "unconfirmed_first": True if changes and changes[0].works and changes[0].manager else None,
+        }
         causes[k] = cause.model_copy(update=update)
     return tuple(causes), False
 

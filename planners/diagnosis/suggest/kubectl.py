@@ -147,7 +147,8 @@ def _escape(text: str) -> str:
 
 
 def _manager_name(manager: Manager) -> str:
-    return _escape(f"{manager.object.partition(' ')[0]}/{manager.object.rpartition('/')[2]}")
+    kind, _, key = manager.object.partition(" ")
+    return _escape(f"{kind}/{key.rpartition('/')[2]}")
 
 
 def _lines(snapshot: Snapshot, change: Change, manager: Manager | None) -> Iterator[str]:

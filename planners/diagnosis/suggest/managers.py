@@ -19,7 +19,7 @@ from .templates import CONTAINERS, is_paused, owner_of
 
 if TYPE_CHECKING:
     from ....models.inputs.changes import Change
-    from ....models.kubernetes.meta import KubeObject
+    from ....models.kubernetes.meta import KubeObject, OwnerReference
     from ....models.snapshot import Snapshot
 
 
@@ -27,7 +27,7 @@ class Managers:
     """Finds the managers of a snapshot's objects."""
 
     def __init__(self, snapshot: Snapshot) -> None:
-        self._snapshot = snapshot
+        self._snapshot, self._owners = snapshot, Owners(snapshot)
 
     @cached_property
     def objects(self) -> dict[str, KubeObject]:
@@ -76,14 +76,24 @@ class Managers:
             return self.of(owner.workload if is_built_in(owner.workload) else pod)
         return None if (controller := pod.metadata.controller) and is_built_in(controller) else self.of(pod)
 
+    def owner_name(self, item: KubeObject, reference: OwnerReference) -> str:
+        """Return `Kind key` for an object's owner.
+
+        A reference does not say whether its kind is cluster-scoped, so an unknown owner gets no namespace.
+        """
+        key = f"{item.namespace}/{reference.name}"
+        is_core = "." not in reference.api_version and reference.kind not in ("Node", "Namespace")
+        is_known = is_core or self._owners.kinds.row(reference.kind, reference.api_version)
+        is_namespaced = item.namespace and (is_known or f"{reference.kind}/{key}" in self.objects)
+        return f"{reference.kind} {key if is_namespaced else reference.name}"
+
     def _top(self, item: KubeObject) -> str:
         """Name the topmost owner of an object, which the input may lack, or else the object."""
-        item = Owners(self._snapshot).top(item) or item
-        chain = [f"{item.kind}/{item.key}"]
+        item = self._owners.top(item) or item
+        chain = [f"{item.kind} {item.key}"]
         while references := item.metadata.owner_references:
-            reference = item.metadata.controller or references[0]
-            chain.append(name := f"{reference.kind}/{item.namespace}/{reference.name}")
-            if name in chain[:-1] or name not in self.objects:
+            chain.append(name := self.owner_name(item, item.metadata.controller or references[0]))
+            if name in chain[:-1] or (owner := self.objects.get(name.replace(" ", "/", 1))) is None:
                 break
-            item = self.objects[name]
-        return chain[-1].replace("/", " ", 1)
+            item = owner
+        return chain[-1]

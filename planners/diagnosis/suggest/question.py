@@ -63,7 +63,7 @@ if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator, Sequence
 
     from ....models.fix_ranking import Rank
-    from ....models.pending import Fix
+    from ....models.pending import CauseKind, Fact, Fix
     from ....models.plan import Eviction
     from ....models.progress import ProgressListener
     from ....models.results.suggest import SuggestAnswer
@@ -181,6 +181,11 @@ def suggest(
         interrupted=interrupted,
         assumptions=tuple(of_suggestions(snapshot, list(answers.values()))),
     )
+
+
+def fact_without_fix(kind: CauseKind, own: Fact) -> Fact:
+    """Return a cause's fact, with the advice that remains if no step helps a pod that exceeds every node."""
+    return own.model_copy(update={"also": (fact("larger-node"),)}) if kind == "size" and not own.also else own
 
 
 def _moved_pods(questions: Iterable[SuggestQuestion]) -> Iterator[tuple[str, str]]:
@@ -354,8 +359,6 @@ class SuggestQuestion:
         cause = cause_of(self.subject) if answer in ("nothing", "suggestions") else None
         if cause and suggestions and cause.kind != "nodes":  # no step makes a node eligible, as by a label
             cause = None
-        if cause and cause.kind == "size" and not cause.fact.also:  # moving other pods cannot help
-            cause = cause.with_facts(fact("larger-node"))
         return Suggestions(
             subject=self.subject.name,
             priority=max(info.priority for info in self.subject.infos),
@@ -365,7 +368,7 @@ class SuggestQuestion:
             complete=needs_no_change or (self.results.complete and not is_cut),
             suggestions=suggestions,
             blocking=() if needs_no_change else tuple(reason.text for reason in self.results.core),
-            fact=cause.fact if cause else None,
+            fact=fact_without_fix(*cause) if cause else None,
             violations=(self._violations() or None) if is_placed else None,
             menu=len(self.menu.steps) if self.menu else 0,
             trials=self.results.n_tried,

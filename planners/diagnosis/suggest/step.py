@@ -16,6 +16,7 @@ from ....models.lifecycle.owners import Owners, owner_key
 from ....models.pending import SuggestedStep
 from ..why.reasons.base import listed
 from .change_sets import change_set_of
+from .managers import Managers
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
@@ -212,11 +213,12 @@ class StepInputs:
 
     def on_workloads(self, steps: Iterable[Step]) -> tuple[SuggestedStep, ...]:
         """Return the steps with the workload in place of its pods, since that is what a user changes."""
-        workloads = {
-            name: self.owners.workload_name(info.pod) or " ".join(owner_key(info.pod))
-            for info in self.subject.representatives
-            if info.pod.metadata.controller
-            for name in (self.class_name(info), f"Pod {info.key}")
-        }
+        workloads = {}
+        for info in self.subject.representatives:
+            if controller := info.pod.metadata.controller:
+                workload = self.owners.workload_name(info.pod)
+                if workload in ("", " ".join(owner_key(info.pod))):
+                    workload = Managers(self.snapshot).owner_name(info.pod, controller)
+                workloads[self.class_name(info)] = workloads[f"Pod {info.key}"] = workload
         renamed = (replace(step, object=workloads.get(step.object, step.object)) for step in steps)
         return tuple(dict.fromkeys(step.document() for step in renamed))

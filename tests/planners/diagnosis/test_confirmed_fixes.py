@@ -61,7 +61,7 @@ def test_edit_is_no_fix_if_the_template_has_another_obstacle():
     "metadata, manager",
     [
         ({}, None),
-        (OWNED, {"object": "Shop ml/main", "reason": "owned"}),
+        (OWNED, {"object": "Shop main", "reason": "owned"}),
         (QUEUED, {"object": "ReplicaSet ml/web", "reason": "queued"}),
     ],
 )
@@ -164,14 +164,49 @@ def test_confirmed_fix_precedes_a_slightly_cheaper_unconfirmed_change():
     assert [bool(each.fix.manager) for each in answer.suggestions] == [False, True]
 
 
-@pytest.mark.parametrize(
-    "loss, cost, first", [(None, 5, "fix:"), (None, 6, "check"), ("a rule is gone", 1, "check")]
-)
-def test_managed_change_precedes_a_fix_that_drops_a_rule_or_costs_much_more(loss, cost, first):
-    def fix(loss=None, cost=1, **fields):
-        step = SuggestedStep(kind="other", object="", text="edit", cost=cost, loss=loss)
-        return Fix(subject="Pod ml/web", steps=(step,), places=1, **fields)
+@pytest.mark.slow
+def test_managed_change_precedes_a_fix_that_places_fewer_pods():
+    # A new node places one of the pods, and a lower request places both.
+    snapshot = snapshot_of([*NODES, *replica_set("web", ["a", "b", None, None], OWNED, cpu="2500m")])
+    result = ks.pending(snapshot, **SEARCH)
+    [cause] = result.summary.causes
+    assert cause.fixes
+    assert cause.unconfirmed_first
+    assert str(result).index("check (unconfirmed): request") < str(result).index("fix: add a node")
 
-    managed = fix(manager=Manager(object="Shop ml/main", reason="owned"))
-    cause = PendingCause(kind="capacity", pods=("ml/web",), fixes=(fix(loss, cost),), unconfirmed=managed)
-    assert advice_lines(cause, 1)[0].startswith(first)
+
+@pytest.mark.parametrize("is_first, start", [(None, "fix:"), (True, "check")])
+def test_report_follows_the_order_of_the_planner(is_first, start):
+    step = SuggestedStep(kind="other", object="", text="edit", cost=1)
+    fix = Fix(subject="Pod ml/web", steps=(step,), places=1)
+    managed = fix.model_copy(update={"manager": Manager(object="Shop main", reason="owned")})
+    cause = PendingCause(
+        kind="capacity", pods=("ml/web",), fixes=(fix,), unconfirmed=managed, unconfirmed_first=is_first
+    )
+    assert advice_lines(cause, 1)[0].startswith(start)
+
+
+@pytest.mark.parametrize(
+    "api_version, kind, name",
+    [("nvidia.com/v1", "ClusterPolicy", "main"), ("ray.io/v1", "RayCluster", "ml/main")],
+)
+@pytest.mark.parametrize("has_workload", [False, True])
+def test_owner_has_a_namespace_only_if_its_kind_is_known(api_version, kind, name, has_workload):
+    owner = {"apiVersion": api_version, "kind": kind, "name": "main", "uid": "u", "controller": True}
+    objects = replica_set("web", [None], cpu="5")[0 if has_workload else 1 :]
+    objects[0]["metadata"]["ownerReferences"] = [owner]
+    change = ks.pending(snapshot_of([*NODES, *objects]), **SEARCH).summary.causes[0].unconfirmed
+    assert change.manager.object == f"{kind} {name}"
+    assert change.steps[0].object == ("ReplicaSet ml/web" if has_workload else f"{kind} {name}")
+    assert f" {kind}/main," in change.kubectl[-1]
+
+
+def test_explain_and_suggest_give_the_same_advice_for_a_pod_that_exceeds_every_node():
+    pod = dumps.pod("ml/web")
+    pod["spec"]["containers"][0]["resources"] = {"requests": {"example.com/card": "2"}}
+    node = dumps.node("a")
+    node["status"]["allocatable"]["example.com/card"] = "1"
+    snapshot = snapshot_of([node, pod])
+    [cause] = ks.pending(snapshot, **SEARCH).summary.causes
+    [answer] = ks.suggest(snapshot, **SEARCH).answer.answers
+    assert cause.remedy == answer.remedy == "lower the request, or add a larger node"
