@@ -13,6 +13,7 @@ A pod's *guard* is the lowest priority that may evict it in violation of its Pod
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -25,13 +26,12 @@ from ....framework.rules.budgets import budgets, charged_budgets
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.volumes.claims import claims_of
 from ....models.kubernetes.label_selectors import requirement
-from .counting_pods import excluded_by_affinity, excluded_by_anti_affinity, spread_bounds
+from .counting_pods import Exclusion, excluded_by_affinity, excluded_by_anti_affinity, excluded_by_spread
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Collection, Sequence
 
     from ....framework.definitions.arrays import Bools, Ints
-    from ....framework.index.cluster import Cluster
     from .reasons import Reason, Subject
 
 
@@ -105,8 +105,8 @@ def fixed_pods_of(subject: Subject, active: Collection[Reason]) -> FixedPods:
     return FixedPods(tuple(fixed_pods), used, count)
 
 
-def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools | None:
-    """Return the nodes that a reason excludes in every plan, bool[N]; None if counting cannot tell."""
+def exclusion_by(subject: Subject, reason: Reason, fixed: FixedPods) -> Exclusion:
+    """Return the nodes that a reason excludes in every plan; none if counting cannot tell."""
     cluster, facts, i = subject.cluster, reason.facts, subject.pods[0]
     excluded = np.zeros(cluster.n_nodes, dtype=np.bool_)
     match reason.kind:
@@ -115,32 +115,41 @@ def excluded_nodes(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools 
         case "taint" | "unschedulable":
             excluded[[cluster.node_index[name] for name in facts["nodes"]]] = True
         case "nodeSelector":
-            return _rejected_nodes(cluster, lambda labels, _: labels.get(facts["key"]) == facts["value"])
-        case "nodeAffinity":
-            return _affinity(subject, reason)
+            excluded[:] = [node.metadata.labels.get(facts["key"]) != facts["value"] for node in cluster.nodes]
+        case "nodeAffinity" if "key" in facts:  # one requirement; the only field is the node's name
+            rule = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
+            values = ({rule.key: n.name} if facts["ofFields"] else n.metadata.labels for n in cluster.nodes)
+            excluded[:] = [not rule.matches(each) for each in values]
+        case "nodeAffinity" if required := cluster.pods[i].pod.spec.required_node_affinity:
+            excluded[:] = [not required.matches(node.metadata.labels, node.name) for node in cluster.nodes]
         # DRA devices may provide a resource beyond the allocatable amount.
         case "request" if facts["resource"] not in device_backed_resources(cluster, i):
             r = cluster.resource_index[facts["resource"]]
             excluded[:] = cluster.pods[i].request[r] > cluster.allocatable[r] - fixed.used[r]
+            figures = partial(
+                _amounts, facts["resource"], facts["wanted"], cluster.allocatable[r], fixed.used[r]
+            )
+            return Exclusion(excluded, figures)
         case "slot":
             excluded[:] = fixed.count >= cluster.allowed_pods
+            return Exclusion(excluded, partial(_amounts, "pods", "1", cluster.allowed_pods, fixed.count))
         case "hostPort":
             port = HostPort(facts["hostIP"] or ANY_ADDRESS, facts["protocol"], facts["port"])
             infos = (cluster.pods[v] for v in fixed.pods)
             excluded[[info.initial_node for info in infos if conflict([port], info.ports)]] = True
-        case "volumeReach":
-            return _volume_reach(subject, reason)
+        case "volumeReach" if cluster.profile(i).filters(names.VOLUME_BINDING):
+            claims = claims_of(cluster)
+            if (number := claims.storage.volume_number.get(facts["volume"])) is not None:
+                excluded = ~claims.accessible_nodes(number)
         case "runningAntiAffinity":
-            return _running_anti_affinity(subject, reason, fixed)
+            excluded = _running_anti_affinity(subject, reason, fixed)
         case "podAffinity":
-            return excluded_by_affinity(subject, reason)
+            excluded = excluded_by_affinity(subject, reason)
         case "podAntiAffinity":
-            return excluded_by_anti_affinity(subject, reason, fixed.pods)
-        case "topologySpread" if bounds := spread_bounds(subject, reason, fixed.pods):
-            return bounds.rejects
-        case _:
-            return None
-    return excluded
+            excluded = excluded_by_anti_affinity(subject, reason, fixed.pods)
+        case "topologySpread" if exclusion := excluded_by_spread(subject, reason, fixed.pods):
+            return exclusion
+    return Exclusion(excluded)
 
 
 def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason] | None:
@@ -153,7 +162,7 @@ def core_by_counting(subject: Subject, reasons: Sequence[Reason]) -> list[Reason
     eviction_reasons = [reason for reason in reasons if reason.kind in EVICTION_KINDS]
     for active in ([], eviction_reasons):  # prefer a core that needs no rule about evictions
         fixed = fixed_pods_of(subject, active)
-        masks = [(r, mask) for r in reasons if (mask := excluded_nodes(subject, r, fixed)) is not None]
+        masks = [(reason, exclusion_by(subject, reason, fixed).nodes) for reason in reasons]
         if masks and np.logical_or.reduce([mask for _, mask in masks]).all():
             minimal = _minimal_cover(masks)
             return [reason for reason in reasons if reason in active or reason in minimal]
@@ -192,15 +201,9 @@ def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] |
     cluster, fixed = subject.cluster, fixed_pods_of(subject, core)
     rows: list[dict[str, Any] | None] = [None] * cluster.n_nodes
     for position, reason in enumerate(core):
-        mask = excluded_nodes(subject, reason, fixed)
-        if mask is not None:
-            for n in np.flatnonzero(mask).tolist():
-                if rows[n] is None:
-                    rows[n] = {
-                        "node": cluster.node_names[n],
-                        "reason": position,
-                        **_row_figures(subject, reason, fixed, n),
-                    }
+        nodes, figures = exclusion_by(subject, reason, fixed)
+        for n in np.flatnonzero(nodes).tolist():
+            rows[n] = rows[n] or {"node": cluster.node_names[n], "reason": position, **figures(n)}
     if any(row is None for row in rows):
         return None
     return {
@@ -210,63 +213,11 @@ def counting_proof(subject: Subject, core: Sequence[Reason]) -> dict[str, Any] |
     }
 
 
-def _row_figures(subject: Subject, reason: Reason, fixed: FixedPods, n: int) -> dict[str, Any]:
-    """Return the fields of node n's row that show why a reason excludes it; see `counting_proof`."""
-    if reason.kind == "topologySpread":
-        bounds = spread_bounds(subject, reason, fixed.pods)
-        return {} if bounds is None else bounds.figures(n)
-    cluster = subject.cluster
-    if reason.kind == "slot":
-        allocatable, used = int(cluster.allowed_pods[n]), int(fixed.count[n])
-        return {"resource": "pods", "wanted": "1", **_amounts("pods", allocatable, used)}
-    if reason.kind != "request":
-        return {}
-    resource = reason.facts["resource"]
-    r = cluster.resource_index[resource]
-    allocatable, used = int(cluster.allocatable[r, n]), int(fixed.used[r, n])
-    return {
-        "resource": resource,
-        "wanted": reason.facts["wanted"],
-        **_amounts(resource, allocatable, used),
-    }
-
-
-def _amounts(resource: str, allocatable: int, used: int) -> dict[str, str]:
-    numbers = {"allocatable": allocatable, "held": used, "free": allocatable - used}
-    return {name: format_amount(resource, number) for name, number in numbers.items()}
-
-
-# -- excluded nodes, by kind of reason --
-
-
-def _rejected_nodes(cluster: Cluster, accepts: Callable[[Mapping[str, str], str], bool]) -> Bools:
-    """Return the nodes that `accepts(labels, name)` rejects."""
-    nodes = ((node.metadata.labels, node.name) for node in cluster.nodes)
-    return np.array([not accepts(labels, name) for labels, name in nodes], dtype=np.bool_)
-
-
-def _affinity(subject: Subject, reason: Reason) -> Bools | None:
-    required = subject.infos[0].pod.spec.required_node_affinity
-    if required is None:
-        return None
-    if "key" not in reason.facts:  # the reason is the whole affinity, not one requirement
-        return _rejected_nodes(subject.cluster, required.matches)
-    facts = reason.facts
-    label_requirement = requirement(facts["key"], facts["operator"], tuple(facts["values"]))
-    if facts["ofFields"]:  # `matchFields`, whose only field is the node's name
-        return _rejected_nodes(
-            subject.cluster, lambda _, name: label_requirement.matches({label_requirement.key: name})
-        )
-    return _rejected_nodes(subject.cluster, lambda labels, _: label_requirement.matches(labels))
-
-
-def _volume_reach(subject: Subject, reason: Reason) -> Bools | None:
-    """Return the nodes that cannot access a PersistentVolume of the pod."""
-    if not subject.cluster.profile(subject.pods[0]).filters(names.VOLUME_BINDING):
-        return None
-    claims = claims_of(subject.cluster)
-    number = claims.storage.volume_number.get(reason.facts["volume"])
-    return None if number is None else ~claims.accessible_nodes(number)
+def _amounts(resource: str, wanted: str, allocatable: Any, used: Any, n: int) -> dict[str, Any]:
+    """Return the figures of node n for a resource, given its amounts on all nodes."""
+    numbers = {"allocatable": allocatable[n], "held": used[n], "free": allocatable[n] - used[n]}
+    amounts = {name: format_amount(resource, int(number)) for name, number in numbers.items()}
+    return {"resource": resource, "wanted": wanted, **amounts}
 
 
 def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:

@@ -15,8 +15,7 @@ domains. So d cannot take the pod if
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
@@ -29,6 +28,13 @@ if TYPE_CHECKING:
     from ....framework.index.affinity import AffinityTerm
     from ....framework.index.cluster import Cluster
     from .reasons import Reason, Subject
+
+
+class Exclusion(NamedTuple):
+    """The `nodes` that a rule excludes in every plan, bool[N], and the JSON `figures` of each one."""
+
+    nodes: Bools
+    figures: Callable[[int], dict[str, Any]] = lambda _: {}
 
 
 def excluded_by_affinity(subject: Subject, reason: Reason) -> Bools:
@@ -67,40 +73,8 @@ def _other_pending(subject: Subject) -> list[int]:
     ]
 
 
-@dataclass(frozen=True, eq=False)
-class SpreadBounds:
-    """Lower bounds on a spread constraint's domain counts, and an upper bound on their minimum.
-
-    Attributes
-    ----------
-    ids : int32[N]
-        The domain of each node, -1 for none.
-    names : sequence of str
-        The domains' values.
-    low : int64[D]
-        For each domain, the number of matching pods that count there in every plan.
-    minimum : int
-        An upper bound on the smallest count.
-    rejects : bool[N]
-        The nodes that the constraint excludes in every plan.
-    """
-
-    ids: Any
-    names: tuple[str, ...]
-    low: Ints
-    minimum: int
-    rejects: Bools
-
-    def figures(self, n: int) -> dict[str, Any]:
-        """Return the counts that show why node n is excluded, as JSON values."""
-        d = int(self.ids[n])
-        if d < 0:
-            return {"domain": None}
-        return {"domain": self.names[d], "counted": int(self.low[d]), "minimum": self.minimum}
-
-
-def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> SpreadBounds | None:
-    """Return the bounds of the spread constraint that `reason` names.
+def excluded_by_spread(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> Exclusion | None:
+    """Return the nodes that a spread constraint excludes, with `low` and the minimum as their figures.
 
     Return None if it is a default constraint of the scheduler, if a constraint of the pod has become soft
     through its `fallbackCriteria`, or if there is no eligible domain to give a minimum.
@@ -137,4 +111,10 @@ def spread_bounds(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...])
         minimum = int(counted(cluster.bound, lambda v: True)[eligible_domains].min()) + n_pending
     exceeds_skew = low + int(constraint.self_match) - minimum > constraint.max_skew
     rejects = np.append(exceeds_skew, True)[domains.ids]  # a node without a domain has id -1, so gets True
-    return SpreadBounds(domains.ids, tuple(domains.values), low, minimum, rejects)
+
+    def figures(n: int) -> dict[str, Any]:
+        if (d := int(domains.ids[n])) < 0:
+            return {"domain": None}
+        return {"domain": domains.values[d], "counted": int(low[d]), "minimum": minimum}
+
+    return Exclusion(rejects, figures)

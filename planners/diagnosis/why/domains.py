@@ -16,13 +16,12 @@ import numpy as np
 
 from ....framework.dra.extended import device_backed_resources
 from ....framework.index.shortfalls import format_amount
-from .counting import NODE_PROPERTY_KINDS, excluded_nodes, fixed_pods_of
+from .counting import NODE_PROPERTY_KINDS, exclusion_by, fixed_pods_of
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
     from ....framework.definitions.arrays import Bools, Ints
-    from ....framework.rules.groups import Group
     from .counting import FixedPods
     from .reasons import Reason, Subject
 
@@ -72,11 +71,27 @@ def _counts(subject: Subject, core: Sequence[Reason], keys: Sequence[str]) -> li
     group = subject.group
     if group is None or group.min_count is None or not subject.whole:  # the subject is not a whole gang
         return []
-    fixed = fixed_pods_of(subject, core)
-    rows = []
-    for row in _rows(subject, group, core, fixed, keys):
-        n_new_needed = max(1, row["needed"] - row["running"])
-        rows.append({**row, "short": max(0, n_new_needed - row["room"])})
+    cluster, fixed = subject.cluster, fixed_pods_of(subject, core)
+    capacity, by_resource = _member_capacity(subject, core, fixed)
+    running_nodes = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
+    fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
+    # This includes gated members, because a scheduling gate is a separate reason.
+    n_members = len(subject.pods)
+    rows: list[dict[str, Any]] = []
+    for name, inside in _domains(subject, keys):
+        running = int(np.count_nonzero(inside[running_nodes]))
+        has_member_elsewhere = not inside[fixed_member_nodes].all()
+        room = 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum()))
+        row = {
+            "key": ",".join(keys),
+            "domain": name,
+            "needed": group.min_count,
+            "running": running,
+            "room": room,
+            "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
+            "short": max(0, max(1, group.min_count - running) - room),
+        }
+        rows.append(row)
     return sorted(rows, key=lambda row: (row["short"], row["domain"]))
 
 
@@ -127,28 +142,6 @@ def has_running_members(subject: Subject) -> bool:
     return subject.group is not None and bool(subject.group.running)
 
 
-def _rows(
-    subject: Subject, group: Group, core: Collection[Reason], fixed: FixedPods, keys: Sequence[str]
-) -> Iterator[dict[str, Any]]:
-    """Yield the rows of `domain_counts`, without `short`."""
-    cluster = subject.cluster
-    capacity, by_resource = _member_capacity(subject, core, fixed)
-    running_nodes = np.array([cluster.pods[i].initial_node for i in group.running], dtype=np.int64)
-    fixed_member_nodes = [cluster.pods[i].initial_node for i in set(group.running).intersection(fixed.pods)]
-    # This includes gated members, because a scheduling gate is a separate reason.
-    n_members = len(subject.pods)
-    for name, inside in _domains(subject, keys):
-        has_member_elsewhere = not inside[fixed_member_nodes].all()
-        yield {
-            "key": ",".join(keys),
-            "domain": name,
-            "needed": group.min_count,
-            "running": int(np.count_nonzero(inside[running_nodes])),
-            "room": 0 if has_member_elsewhere else int(min(n_members, capacity[inside].sum())),
-            "limitedBy": _limiting_resource(cluster.resources, by_resource, inside, n_members),
-        }
-
-
 def _domains(subject: Subject, keys: Sequence[str]) -> Iterator[tuple[str, Bools]]:
     """Yield the name and the nodes of each combination of the keys' values that some node has."""
     if not keys:
@@ -195,9 +188,7 @@ def _member_capacity(subject: Subject, core: Collection[Reason], fixed: FixedPod
     for reason in core:
         # A node property excludes all members only if they are of one class.
         if reason.kind in NODE_PROPERTY_KINDS and len(subject.representatives) == 1:
-            mask = excluded_nodes(subject, reason, fixed)
-            if mask is not None:
-                capacity = np.where(mask, 0, capacity)
+            capacity[exclusion_by(subject, reason, fixed).nodes] = 0
     return capacity, by_resource
 
 
