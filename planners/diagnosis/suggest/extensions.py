@@ -47,7 +47,7 @@ _GROUP_KINDS: Final = (step_costs.MIN_COUNT, step_costs.TOPOLOGY_WIDER, step_cos
 def quick_trial(trials: TrialRunner, before: SolvedRound, steps: tuple[Step, ...]) -> StepTrial:
     """Try a set of steps by extending the plan `before`. A failure must not be used to rule out sets."""
     placed: dict[str, str] = {}
-    if not trials.cutoff.expired and (changed := trials.validated_round(steps)):
+    if not trials.cutoff.expired and (changed := trials.changed_round(steps)):
         trials.rounds += 1
         changed = replace(changed, limits=EvictionLimits(evictions=0))  # no further victims
         moved = ({step.moved_pod} for step in steps if step.moved_pod)  # they are pending again

@@ -13,7 +13,6 @@ node's series is fixed. Then {maxSkew + 1, a new node} is ruled out, but {maxSke
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import TYPE_CHECKING
 
 from ortools.sat.python import cp_model
@@ -22,6 +21,7 @@ from ....solver.backends import cpsat
 from ....solver.backends.cpsat import cp_solver
 
 if TYPE_CHECKING:
+    from collections import Counter
     from collections.abc import Collection, Sequence
 
     from .step import Menu, Step
@@ -94,7 +94,8 @@ class MasterProblem:
         For example, after a set that adds one node and one toleration, a set must do without one of the two.
         """
         cheaper_in_kind: list[cp_model.LiteralT] = []
-        for kind, cost in costs_by_kind(steps).items():
+        for kind in dict.fromkeys(step.kind for step in steps):
+            cost = sum(step.cost for step in steps if step.kind == kind)
             cheaper = self._model.new_bool_var("")
             kind_cost = sum(
                 step.cost * selected for step, selected in self._selected.items() if step.kind == kind
@@ -102,11 +103,3 @@ class MasterProblem:
             self._model.add(kind_cost <= cost - 1).only_enforce_if(cheaper)
             cheaper_in_kind.append(cheaper)
         self._model.add_bool_or(cheaper_in_kind)
-
-
-def costs_by_kind(steps: Sequence[Step]) -> Counter[str]:
-    """Return the cost of a set of steps, by kind."""
-    costs: Counter[str] = Counter()
-    for step in steps:
-        costs[step.kind] += step.cost
-    return costs

@@ -268,14 +268,12 @@ class StepSetSearch:
 
         It must be, because the cut of the larger set reuses the trial's `fixed_series`.
         """
-        if trial.is_unplaceable:  # the quick check has proven it, and a full trial could only be weaker
-            failure = self._trials.check_placeable(steps, self._trials.unvalidated_round(steps))
-            return bool(failure and failure.is_unplaceable and failure.fixed_series <= trial.fixed_series)
         levels = levels_of(steps)
         # A set that includes a helpful one very likely helps too. Only a proven cut is worth that trial.
         if not trial.proven and any(levels >= helpful for helpful in self._helpful_levels):
             return False
-        if (larger := self._run_trial(steps)).helps:
+        # If the first check has proven the failure, the later ones could only give a weaker proof.
+        if (larger := self._trials.run(steps, only_first_check=trial.is_unplaceable)).helps:
             self._helpful_levels.append(levels)
         return (
             not larger.helps and larger.proven >= trial.proven and larger.fixed_series <= trial.fixed_series
@@ -319,7 +317,8 @@ class StepSetSearch:
         assert step.request is not None
         if self._deadline.remaining <= 0:
             return trial  # a larger request counts only after a trial of its own
-        changed_round = self._trials.unvalidated_round(trial.steps)  # the trial has validated it
+        changed_round = self._trials.changed_round(trial.steps)
+        assert changed_round is not None  # the trial has validated it
         estimate = partial(estimate_largest_request, self._inputs, step.request, changed_round)
         # If an estimate is right, two trials confirm it.
         guesses = (n + k for n in (estimate(), estimate(trial.placed.items())) for k in (0, 1))

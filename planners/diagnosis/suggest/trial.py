@@ -32,7 +32,6 @@ from ...comparison.rollouts import with_rollouts
 from ...comparison.what_if import with_daemons_and_budgets
 from ...unchecked_proofs import note_unchecked
 from ..why.placeable import Verdict, options_for_step, placeable
-from .change_sets import changed_fields
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -60,7 +59,7 @@ class StepTrial:
     proven : bool
         Whether the plan is proven to be a best one, or the failure holds for the best plans.
     is_unplaceable : bool
-        Whether it failed the first, quick check (`TrialRunner.check_placeable`).
+        Whether it failed the first, quick check of whether any plan places the subject.
     """
 
     steps: tuple[Step, ...]
@@ -121,16 +120,18 @@ class TrialRunner:
         running = {pod.key for pod in inputs.snapshot.pods if pod.spec.node_name}
         self._protected_running = inputs.protected & running
 
-    def run(self, steps: tuple[Step, ...]) -> StepTrial:
+    def run(self, steps: tuple[Step, ...], *, only_first_check: bool = False) -> StepTrial:
         """Try a set of steps with a sequence of increasingly expensive checks."""
-        if (changed := self.validated_round(steps)) is None:
+        if (changed := self.changed_round(steps)) is None:
             return StepTrial(steps, self._all_series)
+        if failure := self._check_placeable(steps, changed):
+            return failure
         try:
-            return self.check_placeable(steps, changed) or self._compare_with_best(steps, changed)
+            return self._undecided(steps) if only_first_check else self._compare_with_best(steps, changed)
         except OutOfTime:
             return self._undecided(steps)
 
-    def validated_round(self, steps: Sequence[Step]) -> Snapshot | None:
+    def changed_round(self, steps: Sequence[Step]) -> Snapshot | None:
         """Return the changed round; None if the API server would refuse the changes."""
         try:
             changed = apply_changes(self._snapshot, self.inputs.change_set(steps))
@@ -139,19 +140,7 @@ class TrialRunner:
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)
         return with_rollouts(replace(changed, snapshot=snapshot))[0].snapshot
 
-    def unvalidated_round(self, steps: Sequence[Step]) -> Snapshot:
-        """Return the changed round, without checking that the API server would accept the edited fields."""
-        if any(step.via_controller for step in steps) and (played := self.validated_round(steps)):
-            return played
-        # A step either edits fields of objects, or is a `change` such as adding a node or deleting a pod.
-        changed = changed_fields(self._snapshot, steps)
-        change_steps = [step for step in steps if step.change is not None or step.consequences]
-        if change_steps:
-            changes = replace(self.inputs, snapshot=changed).change_set(change_steps)
-            changed, _ = with_daemons_and_budgets(changed, apply_changes(changed, changes))
-        return changed
-
-    def check_placeable(self, steps: tuple[Step, ...], changed: Snapshot) -> StepTrial | None:
+    def _check_placeable(self, steps: tuple[Step, ...], changed: Snapshot) -> StepTrial | None:
         """Return a failure, unless some plan of a round places the subject and evicts no protected pod."""
         if self.cutoff.expired:
             return self._undecided(steps)

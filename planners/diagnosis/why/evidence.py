@@ -27,8 +27,17 @@ def evidence_of(plan: Plan) -> dict[str, Any]:
 
 
 def placement_fields(answer: Placeability) -> dict[str, Any]:
-    """Return the subject's nodes, the victims and the evidence of the plan in `answer`."""
-    return {**_placed_and_evicted(answer), "evidence": _evidence_of_answer(answer)}
+    """Return the subject's nodes, the victims that are not terminating anyway, and the plan's evidence."""
+    cluster, outcome = answer.cluster, answer.outcome
+    nodes = {cluster.pods[i].key: cluster.node_names[n] for i, n in outcome.placed.items()}
+    return {
+        "placed": {key: node for key, node in nodes.items() if key in cluster.snapshot.asked},
+        "evicted": sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating),
+        "evidence": {
+            "steps": [step.model_dump(by_alias=True) for step in steps_of(cluster, outcome)],
+            "allocations": list(allocation_documents(outcome.allocations)),
+        },
+    }
 
 
 def witness_fields(witness: Witness) -> dict[str, Any]:
@@ -37,28 +46,6 @@ def witness_fields(witness: Witness) -> dict[str, Any]:
     The field `others` is "standing" if only the witness's own rule was removed, and "lifted" if all rules
     outside the core were removed too.
     """
-    answer = witness.answer
-    others = "standing" if witness.only_this_lifted else "lifted"
-    if not answer.places:
-        return {"others": others, "placed": {}, "evicted": [], "steps": [], "allocations": []}
-    return {"others": others, **_placed_and_evicted(answer), **_evidence_of_answer(answer)}
-
-
-def _placed_and_evicted(answer: Placeability) -> dict[str, Any]:
-    """Return the node of each placed pod of the subject, and the victims that are not terminating anyway."""
-    cluster, outcome = answer.cluster, answer.outcome
-    placed = {
-        cluster.pods[i].key: cluster.node_names[n]
-        for i, n in outcome.placed.items()
-        if cluster.pods[i].key in cluster.snapshot.asked
-    }
-    evicted = sorted(cluster.pods[v].key for v in outcome.victims if not cluster.pods[v].terminating)
-    return {"placed": placed, "evicted": evicted}
-
-
-def _evidence_of_answer(answer: Placeability) -> dict[str, Any]:
-    """Return the same fields as `evidence_of`, for an answer's plan, which is not yet a `Plan` document."""
-    return {
-        "steps": [step.model_dump(by_alias=True) for step in steps_of(answer.cluster, answer.outcome)],
-        "allocations": list(allocation_documents(answer.outcome.allocations)),
-    }
+    fields = placement_fields(witness.answer)
+    evidence = fields.pop("evidence")
+    return {"others": "standing" if witness.only_this_lifted else "lifted", **fields, **evidence}

@@ -65,7 +65,7 @@ class Placeability:
     cluster : Cluster
         The round that was solved.
     outcome : Outcome
-        A replayed plan that places the pod, if the verdict is YES.
+        A replayed plan that places the pod, if the verdict is YES; otherwise the empty one.
     ignores_other_pending : bool
         Whether it was decided without the other pending pods.
     """

@@ -66,12 +66,11 @@ def pods_selected_by_rules(cluster: Cluster, pods: Iterable[int], others: Iterab
 
 
 class _PodDependencies:
-    """Computes the pending pods on which a pod directly depends, once for each class of pods."""
+    """Computes the pending pods on which a pod directly depends."""
 
     def __init__(self, cluster: Cluster) -> None:
         self._cluster = cluster
         self._pods = cluster.pods
-        self._by_class: dict[int, frozenset[int]] = {}
         self._preemptors = [i for i in cluster.pending if self._pods[i].preempts]
         # Pods of one label class have the same namespace, and labels that no selector distinguishes.
         self._by_label_class: dict[int, list[int]] = {}
@@ -83,12 +82,7 @@ class _PodDependencies:
         custom_filters = (name for name in self._cluster.profile(i).rejectors if name not in BUILT_IN)
         if any(not issubclass(FACTORIES[name], StaticFilter) for name in custom_filters):
             return frozenset(self._cluster.pending)
-        cls = self._pods[i].cls
-        if cls not in self._by_class:
-            self._by_class[cls] = frozenset(
-                (*self.selected_by_rules(i), *self._sharing(i), *self._evicting(i))
-            )
-        return self._by_class[cls]
+        return frozenset((*self.selected_by_rules(i), *self._sharing(i), *self._evicting(i)))
 
     def selected_by_rules(self, i: int) -> list[int]:
         """Return the pending pods that pod i's required affinity or hard spread constraints select."""
