@@ -11,7 +11,7 @@ import math
 from bisect import bisect_left
 from dataclasses import replace
 from fractions import Fraction
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -35,27 +35,16 @@ if TYPE_CHECKING:
     from .step import StepInputs
 
 
-class _Measure(NamedTuple):
-    """How a resource is counted. Amounts in this module are in cores or bytes, as in manifests.
+_UNITS: Final = {"cpu": Fraction(1, 1000), "memory": Fraction(2**20), "ephemeral-storage": Fraction(2**20)}
+"""The resources whose requests may be lowered. Suggested amounts are multiples of their units.
 
-    Attributes
-    ----------
-    scale : int
-        Converts an amount to the integers of `Cluster`: 1000 for cores to millicores.
-    unit : Fraction
-        Suggested amounts are multiples of this.
-    """
-
-    scale: int
-    unit: Fraction
+Amounts in this module are in cores or bytes, as in manifests.
+"""
 
 
-_MEASURES: Final = {
-    "cpu": _Measure(scale=1000, unit=Fraction(1, 1000)),
-    "memory": _Measure(scale=1, unit=Fraction(2**20)),
-    "ephemeral-storage": _Measure(scale=1, unit=Fraction(2**20)),
-}
-"""The resources whose requests may be lowered."""
+def _scale(resource: str) -> int:
+    """Return the factor from an amount to the integers of `Cluster`, which counts millicores."""
+    return 1000 if resource == "cpu" else 1
 
 
 def request_steps(inputs: StepInputs) -> Iterator[Step]:
@@ -68,36 +57,31 @@ def _lowering_steps(inputs: StepInputs, info: PodInfo) -> Iterator[Step]:
     # A request may fall to this fraction of its value. Its fixed part (see `_amounts`) is not lowered.
     min_share = inputs.costs.request
     resumed = after_resuming(inputs.snapshot, info.pod).get(info.key)
-    for resource, measure in _MEASURES.items():
-        unit = measure.unit
+    for resource, unit in _UNITS.items():
         requested, fixed_part = _amounts(inputs, info, resource)
         min_amount = fixed_part + (requested - fixed_part) * min_share
         min_units = math.ceil(min_amount / unit)
         max_units = math.ceil(requested / unit) - 1  # the largest multiple below the current request
         if resumed:  # the step edits a newer template, whose request it must not raise
-            newer = Fraction(pod_requests(resumed).get(resource, 0), measure.scale)
+            newer = Fraction(pod_requests(resumed).get(resource, 0), _scale(resource))
             max_units = min(max_units, math.ceil(newer / unit) - 1)
-        min_units = _smallest_admitted(inputs, info, resource, range(min_units, max_units + 1))
-        request = RequestRange(
-            pod=info.index, resource=resource, unit=unit, min_units=min_units, max_units=max_units
-        )
-        if request.min_units <= request.max_units:
+        if units := _admitted(inputs, info, resource, range(min_units, max_units + 1)):
             template = Step(
                 kind=step_costs.REQUEST,
                 object=inputs.class_name(info),
                 text="",  # set with the amount
                 series=f"{step_costs.REQUEST} {info.key} {resource}",
                 subject_only=True,
-                request=request,
+                request=RequestRange(pod=info.index, resource=resource, units=units),
                 via_controller=bool(info.pod.spec.queueing and info.pod.spec.queueing.charges),
             )
-            yield with_amount(inputs, template, request.min_units)
+            yield with_amount(inputs, template, units[0])
 
 
 def _amounts(inputs: StepInputs, info: PodInfo, resource: str) -> tuple[Fraction, Fraction]:
     """Return a pod's request for a resource, and its fixed part: overhead and injected sidecars."""
     row = inputs.subject.cluster.resources.index(resource)
-    requested = Fraction(int(info.request[row]), _MEASURES[resource].scale)
+    requested = Fraction(int(info.request[row]), _scale(resource))
     spec, injected = info.pod.spec, injected_containers(inputs.snapshot, info.pod)
     running = (*spec.containers, *(item for item in spec.init_containers if item.restart_policy == "Always"))
     sidecars = sum(item.resources.requests.get(resource, 0) for item in running if item.name in injected)
@@ -105,11 +89,11 @@ def _amounts(inputs: StepInputs, info: PodInfo, resource: str) -> tuple[Fraction
 
 
 def with_amount(inputs: StepInputs, step: Step, n_units: int) -> Step:
-    """Return a copy of a step that lowers the request to `n_units` times `step.request.unit`."""
+    """Return a copy of a step that lowers the request to `n_units` times its resource's unit."""
     assert step.request is not None
     resource = step.request.resource
     info = inputs.subject.cluster.pods[step.request.pod]
-    requested, new_amount = _amounts(inputs, info, resource)[0], n_units * step.request.unit
+    requested, new_amount = _amounts(inputs, info, resource)[0], n_units * _UNITS[resource]
     edit = _lowering(inputs, info, resource, new_amount)
     text = (
         f"request {_formatted(resource, new_amount)} {resource} instead of {_formatted(resource, requested)}"
@@ -120,7 +104,7 @@ def with_amount(inputs: StepInputs, step: Step, n_units: int) -> Step:
 
 
 def _formatted(resource: str, amount: Fraction) -> str:
-    return format_rounded_amount(resource, int(amount * _MEASURES[resource].scale))
+    return format_rounded_amount(resource, int(amount * _scale(resource)))
 
 
 def _parts(pod: Pod, resource: str) -> list[str]:
@@ -139,7 +123,7 @@ def _lowering(inputs: StepInputs, info: PodInfo, resource: str, new_amount: Frac
 
     If an init container decides the request, the main containers are lowered only as far as they must be.
     """
-    spec, scale = info.pod.spec, _MEASURES[resource].scale
+    spec, scale = info.pod.spec, _scale(resource)
     injected = injected_containers(inputs.snapshot, info.pod)
     requested, fixed_part = _amounts(inputs, info, resource)
     running = (*spec.containers, *(item for item in spec.init_containers if item.is_sidecar))
@@ -164,18 +148,18 @@ def _lowering(inputs: StepInputs, info: PodInfo, resource: str, new_amount: Frac
     return at("spec", in_turn(whole, *edits))
 
 
-def _smallest_admitted(inputs: StepInputs, info: PodInfo, resource: str, units: range) -> int:
-    """Return the first number of units with which the LimitRanges admit a pod as they do today."""
+def _admitted(inputs: StepInputs, info: PodInfo, resource: str, units: range) -> range:
+    """Return those numbers of units with which the LimitRanges admit a pod as they do today."""
     ranges = [item for item in inputs.snapshot.limit_ranges if item.namespace == info.namespace]
     if not ranges:
-        return units.start
+        return units
     known = set(range_violations(info.pod, ranges))
 
     def is_admitted(n_units: int) -> bool:
-        edit = _lowering(inputs, info, resource, n_units * _MEASURES[resource].unit)
+        edit = _lowering(inputs, info, resource, n_units * _UNITS[resource])
         return known.issuperset(range_violations(edit(info.pod), ranges))
 
-    return units.start + bisect_left(units, True, key=is_admitted)
+    return units[bisect_left(units, True, key=is_admitted) :]
 
 
 # -- estimate --
@@ -184,7 +168,7 @@ def _smallest_admitted(inputs: StepInputs, info: PodInfo, resource: str, units: 
 def estimate_largest_request(
     inputs: StepInputs, request: RequestRange, snapshot: Snapshot, placed: Iterable[tuple[str, str]] = ()
 ) -> int:
-    """Return the largest request, in multiples of `request.unit`, with which the pods fit in free capacity.
+    """Return the largest of `request.units` with which the pods fit in free capacity, or else the first.
 
     Parameters
     ----------
@@ -193,11 +177,6 @@ def estimate_largest_request(
         The round in which the request is lowered to its minimum.
     placed : iterable of (pod, node)
         Pending pods that take capacity first, unless they belong to the subject.
-
-    Returns
-    -------
-    int
-        From `request.min_units` to `request.max_units`.
     """
     base = inputs.subject.cluster
     cluster = build_cluster(snapshot, like=base)
@@ -216,8 +195,8 @@ def estimate_largest_request(
     for r in np.flatnonzero(requested).tolist():
         if r != row:
             fits = fits & (free[r] >= requested[r])
-    scaled_unit = int(request.unit * _MEASURES[request.resource].scale)
+    scaled_unit = int(_UNITS[request.resource] * _scale(request.resource))
     free_units = np.maximum(free[row][fits] // scaled_unit, 0)
     # Bisect for the largest request of which the nodes hold enough copies.
-    larger = range(request.min_units + 1, request.max_units + 1)
-    return request.min_units + bisect_left(larger, True, key=lambda n: int((free_units // n).sum()) < copies)
+    larger = request.units[1:]
+    return request.units[bisect_left(larger, True, key=lambda n: int((free_units // n).sum()) < copies)]

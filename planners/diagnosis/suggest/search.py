@@ -211,57 +211,29 @@ class StepSetSearch:
         """Return the largest set found that contains a failed trial's steps and fails for the same reason.
 
         The cut of a larger set rules out more. The candidates to add are the highest step of every series
-        outside `fixed_series`. They are added in chunks, and a chunk that breaks the proof is split in half.
+        outside `fixed_series`, and all higher steps of the trial's own series, which the master would
+        otherwise try one by one. They are added in chunks, and a chunk that breaks the proof is halved.
         """
-        steps = {step.series: step for step in trial.steps}
-        highest = (step for name, step in self._menu.series.items() if name not in trial.fixed_series)
-        extra_steps = [step for step in highest if step not in trial.steps]
-        kinds = {step.kind for step in trial.steps}
-        used_series = {step.series for step in trial.steps}
-        chunks = [
-            [step for step in extra_steps if step.kind not in kinds],
-            # The last chunk is tried first. It has the kinds of step that the master would propose next.
-            [step for step in extra_steps if step.kind in kinds],
+        steps, levels, highest = {s.series: s for s in trial.steps}, levels_of(trial.steps), self._menu.series
+        extra_steps = [
+            step
+            for step in self._menu.steps
+            if step.series not in trial.fixed_series
+            and step.level > levels[step.series]
+            and (step.series in steps or step is highest[step.series])
         ]
+        chunks = [extra_steps]
         while chunks and self._deadline.remaining > 0:
-            chunk = chunks.pop()
-            if not chunk:
+            if not (chunk := chunks.pop()):
                 continue
             larger = {**steps, **{step.series: step for step in chunk}}
             if self._proof_holds(trial, self._in_menu_order(larger.values())):
                 steps = larger
-            elif len(chunk) > 1:
-                half = len(chunk) // 2
+            elif half := len(chunk) // 2:
                 chunks += [chunk[half:], chunk[:half]]
-            elif chunk[0].series in used_series:
-                # The highest step of one of the trial's own series breaks the proof. The master would try
-                # the levels below it one by one, so rule out as many of them as possible now.
-                steps = self._furthest_ruled_out(trial, steps, chunk[0])
+            else:  # the higher steps of its series would break the proof too
+                chunks = [[step for step in each if step.series != chunk[0].series] for each in chunks]
         return self._in_menu_order(steps.values())
-
-    def _furthest_ruled_out(self, trial: StepTrial, steps: dict[str, Step], last: Step) -> dict[str, Step]:
-        """Return `steps` with one series raised to the highest level at which the trial's proof holds.
-
-        `steps` is a failing set, by series. `last` is the highest step of the series to raise, and is known
-        to break the proof. The levels in between are bisected.
-        """
-        current_level = steps[last.series].level
-        series = [step for step in self._menu.steps if step.series == last.series]
-        between = [step for step in series if current_level < step.level < last.level]
-        sets = [steps, *({**steps, last.series: step} for step in between)]
-        return sets[
-            self._largest(
-                0, len(between), lambda k: self._proof_holds(trial, self._in_menu_order(sets[k].values()))
-            )
-        ]
-
-    def _largest(self, low: int, high: int, holds: Callable[[int], bool], guesses: Iterable[int] = ()) -> int:
-        """Bisect, while there is time, for the largest number for which a test holds. It holds for `low`."""
-        guesses = iter(guesses)
-        while low < high and self._deadline.remaining > 0:
-            number = next((n for n in guesses if low < n <= high), (low + high + 1) // 2)
-            low, high = (number, high) if holds(number) else (low, number - 1)
-        return low
 
     def _proof_holds(self, trial: StepTrial, steps: tuple[Step, ...]) -> bool:
         """Whether a larger set of steps fails, with a proof that is at least as strong as the trial's.
@@ -310,7 +282,7 @@ class StepSetSearch:
     def _with_largest_request(self, trial: StepTrial, step: Step) -> StepTrial:
         """Return the helpful trial in which a step lowers its request as little as possible.
 
-        Requests are counted in the units of `step.request`. The given trial has the minimum, and helps. The
+        Requests are counted in the `units` of `step.request`. The given trial has the minimum, and helps. The
         bisection first tries the largest request that fits in the free capacity, and then the largest that
         fits beside the other pods that the trial has placed.
         """
@@ -323,7 +295,7 @@ class StepSetSearch:
         # If an estimate is right, two trials confirm it.
         guesses = (n + k for n in (estimate(), estimate(trial.placed.items())) for k in (0, 1))
         variant = partial(with_amount, self._inputs, step)
-        return self._last_helpful(trial, variant, step.request.min_units, step.request.max_units, guesses)
+        return self._last_helpful(trial, variant, step.request.units[0], step.request.units[-1], guesses)
 
     def _last_helpful(
         self,
@@ -333,13 +305,14 @@ class StepSetSearch:
         high: int,
         guesses: Iterable[int] = (),
     ) -> StepTrial:
-        """Return the trial of the highest variant of one step that helps; `trial` has the variant `low`."""
-        trials = {low: trial}
+        """Bisect, while there is time, for the highest variant of one step that helps; return its trial.
 
-        def helps(number: int) -> bool:
+        `trial` has the variant `low`. The `guesses` are tried first.
+        """
+        guesses = iter(guesses)
+        while low < high and self._deadline.remaining > 0:
+            number = next((n for n in guesses if low < n <= high), (low + high + 1) // 2)
             changed = variant(number)
-            steps = tuple(changed if step.series == changed.series else step for step in trial.steps)
-            trials[number] = self._run_trial(steps)
-            return trials[number].helps
-
-        return trials[self._largest(low, high, helps, guesses)]
+            tried = self._run_trial(tuple(changed if s.series == changed.series else s for s in trial.steps))
+            trial, low, high = (tried, number, high) if tried.helps else (trial, low, number - 1)
+        return trial

@@ -20,7 +20,6 @@ from .managers import Managers
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping
-    from fractions import Fraction
 
     from ....framework.index.podinfo import PodInfo
     from ....instances.gangs.quota_edits import Increase
@@ -126,17 +125,13 @@ class RequestRange:
     pod : int
         One of the pods with this request.
     resource : str
-    unit : Fraction
-        The granularity of the amounts that are tried, in cores or bytes.
-    min_units, max_units : int
-        In units: the smallest allowed amount, and the largest amount below the current one.
+    units : range
+        The amounts to try, in millicores or MiB: from the smallest allowed one to just below the current one.
     """
 
     pod: int
     resource: str
-    unit: Fraction
-    min_units: int
-    max_units: int
+    units: range
 
 
 def levels_of(steps: Iterable[Step]) -> Counter[str]:
