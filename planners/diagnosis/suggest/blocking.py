@@ -97,7 +97,8 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
             return True
         if step.kind in _RELAXED:
             return any(kind in core_kinds for kind in _RELAXED[step.kind])
-        if _adds_node_from_group(step):  # such a node may differ from all existing ones in any way
+        # A node of a node group, unlike a copy, may differ from all existing ones in any way.
+        if isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX):
             return bool(core_kinds)
         if step.kind in _NEW_NODE_STEPS:
             return any(kind not in _BY_LABELS for kind in core_kinds)
@@ -111,8 +112,3 @@ def steps_affecting(core: Sequence[Reason], steps: Sequence[Step]) -> list[Step]
 def depends_on_other_pods(core: Sequence[Reason]) -> bool:
     """Whether moving pods may relax a core."""
     return not core or any(each.kind not in NODE_PROPERTY_KINDS and not each.permanent for each in core)
-
-
-def _adds_node_from_group(step: Step) -> bool:
-    """Whether a step adds a node of a node group, as opposed to a copy of an existing node."""
-    return isinstance(step.change, AddNodes) and not step.change.source.startswith(COPY_OF_NODE_PREFIX)

@@ -84,27 +84,15 @@ class CoreSearch:
     shows_witnesses: bool = True
 
     def __post_init__(self) -> None:
-        self._deadline = Deadline.after(self.options.time_limit)
+        self.deadline = Deadline.after(self.options.time_limit)
         self._answers: dict[frozenset[int], Placeability] = {}  # by the `id` of each reason that applies
         # Whether lifting a rule never makes a pod less placeable.
         self.monotone = not any(reason.kind in NON_MONOTONE_KINDS for reason in self.reasons)
 
-    @property
-    def in_time(self) -> bool:
-        """Whether time is left."""
-        return not self._deadline.expired
-
     def find_core(self, start: Collection[Reason] | None) -> Core:
         """Find one minimal core, starting from the proven core `start` or else from all reasons."""
-        if start is None:
-            return self.run(list(self.reasons))
-        return self.run([reason for reason in self.reasons if reason in start], is_proven_core=True)
-
-    def run(self, active: list[Reason], *, is_proven_core: bool = False) -> Core:
-        """Minimise the core `active`. `is_proven_core` means that it need not be checked again."""
-        initial = tuple(active)
-        if not is_proven_core:
-            active = self._halve(active)
+        initial = None if start is None else [reason for reason in self.reasons if reason in start]
+        active = self.halved(list(self.reasons)) if initial is None else initial
         witnesses: dict[int, Witness] = {}
         settled = False
         while not settled:  # repeat until a whole pass drops no reason
@@ -118,7 +106,7 @@ class CoreSearch:
                 else:
                     witnesses[id(reason)] = witness
         answers = tuple(witnesses[id(reason)] for reason in active)
-        is_core = (is_proven_core and initial == tuple(active)) or self.query(active).verdict is Verdict.NO
+        is_core = active == initial or self.query(active).verdict is Verdict.NO
         proven = is_core and all(witness.answer.verdict is Verdict.YES for witness in answers)
         return Core(tuple(active), answers, proven, len(self._answers))
 
@@ -132,7 +120,7 @@ class CoreSearch:
             return None
         return Witness(self.query(others if is_enough else remaining), only_this_lifted=is_enough)
 
-    def _halve(self, active: list[Reason]) -> list[Reason]:
+    def halved(self, active: list[Reason]) -> list[Reason]:
         """Drop reasons in blocks of decreasing size, as long as a core remains.
 
         This saves queries, because few of a round's rules affect any one pod.
@@ -156,7 +144,7 @@ class CoreSearch:
             if self.cutoff is not NEVER and self.cutoff.expired:
                 raise OutOfTime
             inactive = [reason for reason in self.reasons if id(reason) not in active_ids]
-            options = options_for_step(self.options, self._deadline)
+            options = options_for_step(self.options, self.deadline)
             self._answers[active_ids] = placeable(lifted(self.snapshot, inactive), options, self.like)
         return self._answers[active_ids]
 
@@ -164,15 +152,8 @@ class CoreSearch:
 # -- further cores --
 
 
-class OtherCores(NamedTuple):
-    """The cores other than the first, and whether the list is complete."""
-
-    cores: tuple[Core, ...]
-    complete: bool
-
-
-def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
-    """Find up to `max_cores` further minimal cores.
+def other_cores(search: CoreSearch, first: Core, max_cores: int) -> tuple[list[Core], bool]:
+    """Find up to `max_cores` further minimal cores; return them, and whether the list is complete.
 
     Every new core omits at least one rule of each known core. So one rule of each known core is lifted, and
     if the remaining rules still keep the pod pending, they contain a new core. All choices are tried,
@@ -189,14 +170,14 @@ def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
         # A known core that loses no rule by this choice still blocks the pod, which saves a query.
         core = next((item for item in cores if lifted_ids.isdisjoint(map(id, item.reasons))), None)
         if core is None:
-            if not search.in_time:
-                return OtherCores(tuple(cores[1:]), complete=False)
+            if search.deadline.expired:
+                return cores[1:], False
             remaining = [reason for reason in search.reasons if id(reason) not in lifted_ids]
             verdict = search.query(remaining).verdict
             complete &= verdict is not Verdict.OPEN
             if verdict is not Verdict.NO:
                 continue
-            core = search.run(remaining)
+            core = search.find_core(search.halved(remaining))
             complete &= core.proven
             if not core.proven:
                 continue
@@ -206,4 +187,4 @@ def other_cores(search: CoreSearch, first: Core, max_cores: int) -> OtherCores:
             if extended not in seen:
                 seen.add(extended)
                 queue.append(extended)
-    return OtherCores(tuple(cores[1:]), complete=complete and not queue)
+    return cores[1:], complete and not queue

@@ -141,11 +141,9 @@ def exclusion_by(subject: Subject, reason: Reason, fixed: FixedPods) -> Exclusio
             claims = claims_of(cluster)
             if (number := claims.storage.volume_number.get(facts["volume"])) is not None:
                 excluded = ~claims.accessible_nodes(number)
-        case "runningAntiAffinity":
-            excluded = _running_anti_affinity(subject, reason, fixed)
         case "podAffinity":
             excluded = excluded_by_affinity(subject, reason)
-        case "podAntiAffinity":
+        case "podAntiAffinity" | "runningAntiAffinity":
             excluded = excluded_by_anti_affinity(subject, reason, fixed.pods)
         case "topologySpread" if exclusion := excluded_by_spread(subject, reason, fixed.pods):
             return exclusion
@@ -218,20 +216,3 @@ def _amounts(resource: str, wanted: str, allocatable: Any, used: Any, n: int) ->
     numbers = {"allocatable": allocatable[n], "held": used[n], "free": allocatable[n] - used[n]}
     amounts = {name: format_amount(resource, int(number)) for name, number in numbers.items()}
     return {"resource": resource, "wanted": wanted, **amounts}
-
-
-def _running_anti_affinity(subject: Subject, reason: Reason, fixed: FixedPods) -> Bools:
-    """Return the nodes of the domains in which a fixed pod has the anti-affinity term."""
-    cluster = subject.cluster
-    info = subject.infos[0]
-    mask = np.zeros(cluster.n_nodes, dtype=np.bool_)
-    keys = frozenset(reason.facts["pods"])
-    for other in (cluster.pods[v] for v in fixed.pods if cluster.pods[v].key in keys):
-        for term in other.terms.required_anti_affinity:
-            if term.topology_key == reason.facts["topologyKey"] and term.matches_incoming_pod(
-                info.namespace, info.labels, cluster.namespaces
-            ):
-                ids = cluster.domains(term.topology_key).ids
-                domain = ids[other.initial_node]
-                mask |= (ids == domain) & (domain >= 0)
-    return mask

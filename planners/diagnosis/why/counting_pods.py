@@ -51,11 +51,16 @@ def excluded_by_affinity(subject: Subject, reason: Reason) -> Bools:
 
 
 def excluded_by_anti_affinity(subject: Subject, reason: Reason, fixed_pods: tuple[int, ...]) -> Bools:
-    """Return the nodes of domains in which a fixed pod matches an anti-affinity term; bool[N]."""
-    cluster = subject.cluster
-    term = subject.infos[0].terms.required_anti_affinity[reason.facts["term"]]
-    ids = cluster.domains(term.topology_key).ids
-    occupied = {int(ids[cluster.pods[v].initial_node]) for v in fixed_pods if _matches(term, cluster, v)}
+    """Return the nodes of domains in which a fixed pod repels the pod, by a term of either one; bool[N]."""
+    cluster, info = subject.cluster, subject.infos[0]
+    if reason.kind == "podAntiAffinity":
+        own = info.terms.required_anti_affinity[reason.facts["term"]]
+        key, repelling = own.topology_key, {v for v in fixed_pods if _matches(own, cluster, v)}
+    else:  # the reason lists the running pods that have the term
+        key, listed = reason.facts["topologyKey"], map(cluster.pod_index.__getitem__, reason.facts["pods"])
+        repelling = set(listed).intersection(fixed_pods)
+    ids = cluster.domains(key).ids
+    occupied = {int(ids[cluster.pods[v].initial_node]) for v in repelling}
     return np.asarray((ids >= 0) & np.isin(ids, list(occupied)))
 
 

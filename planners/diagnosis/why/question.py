@@ -34,7 +34,6 @@ from .subjects import cause_of, find_subject
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from ....framework.index.cluster import Cluster
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback
     from ...causes.facts import RootCause
@@ -93,7 +92,7 @@ def why(
         "subject": subject.name,
         "priority": max(info.priority for info in subject.infos),
         "pods": [info.key for info in subject.infos],
-        **_limits(cluster),
+        **({"limits": limits.model_dump(by_alias=True)} if (limits := limits_of(cluster)) else {}),
     }
 
     def timing() -> dict[str, bool]:
@@ -119,15 +118,9 @@ def why(
     if describe and (cause := cause_of(subject)):
         document["rootCause"] = describe(cause)
     if cores > 1 and core.proven:
-        further = other_cores(search, core, cores - 1)
-        document["otherCores"] = [_core(subject, other) for other in further.cores]
-        document["allCores"] = further.complete
+        further, is_complete = other_cores(search, core, cores - 1)
+        document |= {"otherCores": [_core(subject, other) for other in further], "allCores": is_complete}
     return document
-
-
-def _limits(cluster: Cluster) -> dict[str, Any]:
-    limits = limits_of(cluster)
-    return {} if limits is None else {"limits": limits.model_dump(by_alias=True)}
 
 
 # -- it cannot be placed --

@@ -32,15 +32,9 @@ def find_subject(cluster: Cluster, name: str) -> Subject:
     if all(name not in (group.key, group.name) for group in groups(cluster)):
         name = full_name(cluster.snapshot, name)
     pod_names = {pod.key for pod in cluster.snapshot.pods} | {pod.name for pod in cluster.snapshot.pods}
-    matching_groups = [group for group in groups(cluster) if name in (group.key, group.name)]
-    trees = [
-        item
-        for root in composites(cluster)
-        for item in root.composites_in_subtree()
-        if name in (item.key, item.name)
-    ]
-    if name not in pod_names and not matching_groups and len(trees) == 1:
-        return group_subject(cluster, trees[0])
+    trees = (item for root in composites(cluster) for item in root.composites_in_subtree())
+    matching_groups: list[Group] = [group for group in groups(cluster) if name in (group.key, group.name)]
+    matching_groups = matching_groups or [tree for tree in trees if name in (tree.key, tree.name)]
     if name in pod_names or not matching_groups:
         return pod_subject(cluster, find_pod(cluster, name))
     if len(matching_groups) > 1:
