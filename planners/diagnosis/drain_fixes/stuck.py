@@ -16,7 +16,7 @@ from ....models.inputs.changes import ChangedCluster, ChangeSet
 from ....models.lifecycle.node_factory import cordoned
 from ....models.lifecycle.owners import is_active, owner_key
 from ....solver.api import solve_greedy_round
-from ..suggest.change_sets import changed_fields
+from ..suggest.change_sets import change_set_of, changed_fields
 from ..suggest.extensions import candidates
 from ..suggest.fixes import with_replicas
 from ..suggest.question import menu_of
@@ -79,7 +79,7 @@ def for_stranded_pods(attempt: Attempt, stuck: SolvedRound) -> Iterator[Proposal
         if seen[kinds] < _MAX_PER_KIND and not any(earlier < kinds for earlier in seen):
             seen[kinds] += 1
             for variant in _with_requests(inputs, steps):
-                changes = inputs.change_set(variant).changes
+                changes = change_set_of(inputs, variant).changes
                 yield Proposal(inputs.on_workloads(variant), changes, found_in=snapshot)
 
 

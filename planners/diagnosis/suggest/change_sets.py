@@ -14,27 +14,22 @@ from ....models.inputs.changes import ChangeSet, Patch
 from ....models.kubernetes.meta import KubeObject
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ....models.snapshot import Snapshot
-    from .step import Step
+    from .step import Step, StepInputs
 
 
-def change_set_of(
-    snapshot: Snapshot,
-    steps: Iterable[Step],
-    name: str,
-    node_groups: tuple[Mapping[str, Any], ...] = (),
-) -> ChangeSet:
+def change_set_of(inputs: StepInputs, steps: Sequence[Step], name: str = "trial") -> ChangeSet:
     """Return the steps as a change set: patches first, then other changes such as added nodes."""
-    chosen = list(steps)
-    changes = tuple(step.change for step in chosen if step.change is not None)
-    changes += tuple(each for step in chosen for each in step.consequences if each not in changes)
+    snapshot = inputs.snapshot
+    changes = tuple(step.change for step in steps if step.change is not None)
+    changes += tuple(each for step in steps for each in step.consequences if each not in changes)
     adds_nodes = any("addNodes" in change.document() for change in changes)
     return ChangeSet(
         name=name,
-        node_groups=node_groups if adds_nodes else (),
-        changes=(*_patches(snapshot, changed_fields(snapshot, chosen)), *changes),
+        node_groups=inputs.node_groups if adds_nodes else (),
+        changes=(*_patches(snapshot, changed_fields(snapshot, steps)), *changes),
     )
 
 

@@ -18,6 +18,7 @@ from ....models.plan_model import VerdictCondition
 from ....solver.api import solve_greedy_round
 from ....solver.deadline import OutOfTime
 from .applying import Applied, apply_fix, rolling_owners
+from .change_sets import change_set_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -53,7 +54,7 @@ class Confirmation:
                 return None
             with self.deadline.enforced():
                 applied = apply_fix(
-                    inputs.snapshot, inputs.change_set(steps), workloads, may_extend=may_extend
+                    inputs.snapshot, change_set_of(inputs, steps), workloads, may_extend=may_extend
                 )
             if applied and self._has_time(1):
                 return self._judged(steps, inputs, applied)

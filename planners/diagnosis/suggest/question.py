@@ -383,7 +383,7 @@ class SuggestQuestion:
 
     def suggestion(self, trial: StepTrial, cheapest: bool, name: str) -> Suggestion:
         """Convert a successful trial into a suggestion of the answer."""
-        changes = change_set_of(self.snapshot, trial.steps, name, self.options.node_groups)
+        changes = change_set_of(self.inputs, trial.steps, name)
         changes = replace(changes, title="; ".join(step.text for step in trial.steps))
         placed, evicted = trial.placed, trial.evicted
         fix = self.tried.get(trial)

@@ -15,7 +15,6 @@ from ....models.lifecycle.daemons import belongs_to_node, is_daemon
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.pending import SuggestedStep
 from ..why.reasons.base import listed
-from .change_sets import change_set_of
 from .managers import Managers
 
 if TYPE_CHECKING:
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
     from ....framework.index.podinfo import PodInfo
     from ....instances.gangs.quota_edits import Increase
     from ....models.fix_ranking import RankedStep
-    from ....models.inputs.changes import Change, ChangeSet
+    from ....models.inputs.changes import Change
     from ....models.inputs.step_costs import StepCosts
     from ....models.snapshot import Snapshot
     from ..why.reasons import Subject
@@ -196,10 +195,6 @@ class StepInputs:
         if self.costs.has_own_prices:
             return rank_of((), falls_short=falls_short)._replace(cost=sum(step.cost for step in steps))
         return rank_of(steps, falls_short=falls_short, is_partial=is_partial)
-
-    def change_set(self, steps: Iterable[Step]) -> ChangeSet:
-        """Return steps as a scenario for `what-if`."""
-        return change_set_of(self.snapshot, steps, "trial", self.node_groups)
 
     def class_name(self, info: PodInfo) -> str:
         """Name the pods of one class."""

@@ -32,6 +32,7 @@ from ...comparison.rollouts import with_rollouts
 from ...comparison.what_if import with_daemons_and_budgets
 from ...unchecked_proofs import note_unchecked
 from ..why.placeable import Verdict, options_for_step, placeable
+from .change_sets import change_set_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -134,7 +135,7 @@ class TrialRunner:
     def changed_round(self, steps: Sequence[Step]) -> Snapshot | None:
         """Return the changed round; None if the API server would refuse the changes."""
         try:
-            changed = apply_changes(self._snapshot, self.inputs.change_set(steps))
+            changed = apply_changes(self._snapshot, change_set_of(self.inputs, steps))
         except KubestowError:
             return None
         snapshot, _ = with_daemons_and_budgets(self._snapshot, changed)

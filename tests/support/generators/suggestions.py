@@ -81,7 +81,7 @@ def step_sets(menu):
 def helps(question, steps):
     """Whether, after the steps, an optimal plan places the subject and harms no protected pod."""
     try:
-        changed = apply_changes(question.snapshot, change_set_of(question.snapshot, steps, "trial"))
+        changed = apply_changes(question.snapshot, change_set_of(question.inputs, steps))
     except KubestowError:
         return False  # the API server refuses it
     after, _ = with_daemons_and_budgets(question.snapshot, changed)
