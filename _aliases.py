@@ -553,7 +553,6 @@ RENAMED: Final[dict[str, str]] = {
     "simulation.group_conditions:tell_unit": "write_conditions",
     "solver.plans.making_room:Room": "AwaitedVictims",
     "solver.plans.making_room:room_of": "awaited_victims",
-    "solver.suggest.trial:Room": "Feasibility",
     "solver.why.placeable:Answer": "Placeability",
     "api.suites:write": "models.output_file:write_file",
     "studies.durable:write": "models.output_file:write_file",
