@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models import tiers
 from ..plans.objective import evaluate_outcome
-from .run import Guide, SteeredRun, unit_key, units_by_priority
+from .run import Guide, SteeredRun, unit_key
+from .supporters import follow_with_supporters
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,8 +31,8 @@ _PATIENCE_PER_POD: Final = 5
 def schedule_level(run: SteeredRun, level: int) -> None:
     """Let the pods of a level follow the run's guide, and give the rest of them kube-scheduler's choice."""
     cluster = run.state.cluster
-    units = units_by_priority(cluster, (pod for pod in run.guide.nodes if pod not in run.placed))
-    run.follow(unit for unit in units if cluster.pods[unit[0]].priority == level)
+    own = [pod for pod in run.guide.nodes if cluster.pods[pod].priority == level]
+    follow_with_supporters(run, own, (pod for pod in run.guide.nodes if cluster.pods[pod].priority > level))
     run.complete([pod for pod in cluster.pending if cluster.pods[pod].priority >= level])
 
 
@@ -103,7 +104,7 @@ class LevelSearch:
         ]
         guide = self.guides[int(random.integers(len(self.guides)))]
         run = start.branch(guide)
-        run.follow(units_by_priority(cluster, (pod for pod in early if pod in guide.nodes)))
+        follow_with_supporters(run, [pod for pod in early if pod in guide.nodes])
         run.complete(early)
         run.guide = Guide.of(best.outcome())
         return run

@@ -137,7 +137,7 @@ class SteeredRun:
                     return
                 nodes, priority = {pod: self.guide.nodes[pod] for pod in unit}, pods[unit[0]].priority
                 is_reserved = reserves and any(reserved.get(n, priority) > priority for n in nodes.values())
-                if is_reserved or not self._steer(nodes):
+                if is_reserved or not self.steer(nodes):
                     failed.append(unit)
                     for node in nodes.values():
                         reserved.setdefault(node, priority)
@@ -166,7 +166,8 @@ class SteeredRun:
                 ):
                     failed.add((kind, len(self.moves)))
 
-    def _steer(self, nodes: Mapping[int, int]) -> bool:
+    def steer(self, nodes: Mapping[int, int]) -> bool:
+        """Try to give one unit its nodes; return whether all its pods are now placed."""
         nodes = {pod: node for pod, node in nodes.items() if pod not in self.placed}
         if not nodes or self._commit(self.state, (), nodes):
             return True
@@ -177,7 +178,7 @@ class SteeredRun:
             if self._group_cycle(group, nodes):
                 return True
             early = {pod: node for pod, node in nodes.items() if node not in self._late_nodes}
-            return len(early) < len(nodes) and self._commit(self.state, (), early) and self._steer(nodes)
+            return len(early) < len(nodes) and self._commit(self.state, (), early) and self.steer(nodes)
         node = self._last_free_node.get(self._cluster.pods[pod].cls_ignoring_claims)
         if node is not None and fits(self._cluster, self.state, pod, node):
             return False

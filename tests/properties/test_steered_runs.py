@@ -37,6 +37,7 @@ from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
+from kubestow.solver.steering.levels import schedule_level
 from kubestow.solver.steering.run import Guide, SteeredRun
 
 HELD = EvictionLimits(rights="kube-scheduler")
@@ -169,3 +170,16 @@ def test_run_places_a_gang_that_preempts_as_one_although_its_driver_fits_already
     run = SteeredRun(indexed, Guide({}))
     run.complete(indexed.pending)
     assert (len(run.placed), len(run.victims)) == (2, 1)
+
+
+def test_pod_that_an_affinity_needs_stays_in_the_zone_of_its_guide():
+    """The guide evicts for the cache, which fits elsewhere. Scores alone would send it to the empty zone."""
+    sizes = {"empty": ("a", "64"), "full": ("b", "2"), "small": ("b", "4")}
+    nodes = [node(name, cpu=cpu, zone=zone) for name, (zone, cpu) in sizes.items()]
+    cache = pod("cache").label(app="cache").req(cpu="2").priority(5)
+    web = pod("web").req(cpu="1").priority(10).select(zone="b").affinity("zone", {"app": "cache"})
+    indexed = build_cluster(cluster(*nodes, pod("old").req(cpu="2").on("full"), cache, web))
+    full, small = (indexed.node_index[name] for name in ("full", "small"))
+    run = SteeredRun(indexed, Guide(dict(zip(indexed.pending, (small, full), strict=True))))
+    schedule_level(run, 10)
+    assert (run.placed, run.victims) == (dict.fromkeys(indexed.pending, small), set())
