@@ -29,7 +29,7 @@ _NEARLY_CLOSED_TURNS: Final = 1.2
 _PATIENCE: Final = 0.65
 _PATIENCE_IF_NEARLY_CLOSED: Final = 0.22
 # It first gets this many turns, so that several methods can try.
-_MIN_TURNS: Final = 3
+MIN_TURNS: Final = 3
 
 # How often turns without a gain may halve a pair's weight, and the weight that is left for the tiers below.
 _MAX_HALVINGS: Final = 6
@@ -141,5 +141,5 @@ class Focus:
         return sorted(tiers, key=lambda k: (k < self.tier, k))
 
     def _is_over(self, now: float) -> bool:
-        has_stalled = now - self._gained_at >= self.patience and self.turns_since_gain >= _MIN_TURNS
+        has_stalled = now - self._gained_at >= self.patience and self.turns_since_gain >= MIN_TURNS
         return has_stalled or now >= self._ends_at

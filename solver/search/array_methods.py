@@ -34,9 +34,10 @@ if TYPE_CHECKING:
 _SHARE_FOR_PREEMPTING_GANGS: Final = 10.0
 _SHARE_FOR_GANGS: Final = 4.0
 _SHARE_WITHOUT_GANGS: Final = 0.5
-# The time for a first solution while greedy's plan is missing, so that it can beat that in every tier. It
-# gets one sweep however late it is: if greedy's plan wins, the output is built a second time.
+# The time for a first solution while greedy's plan is missing, if the search has too few sweeps to return to
+# every tier. It gets one sweep however late it is: if greedy's plan wins, the output is built a second time.
 _SWEEPS_WITHOUT_GREEDY: Final = 4
+_FEW_SWEEPS: Final = 12
 
 
 class LocalSearchMethod(Method):
@@ -84,7 +85,8 @@ class LocalSearchMethod(Method):
         budget, min_seconds = deadline.remaining, 0.0
         if not self._arrays.has_constructed and self._baseline and self._baseline.is_running:
             min_seconds = self.state.sweep_seconds
-            budget = _SWEEPS_WITHOUT_GREEDY * min_seconds
+            if self.state.deadline.remaining < _FEW_SWEEPS * min_seconds:
+                budget = _SWEEPS_WITHOUT_GREEDY * min_seconds
         if not self._arrays.start() or (local := self._arrays.local) is None:
             self._arrays.is_unavailable = not is_compiling()  # if no compiler runs, waiting will not help
             return True  # a later turn may gain; `applies` says whether there is one

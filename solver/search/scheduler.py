@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import threading
 from abc import ABC, abstractmethod
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
 from ..kernel.compiler import is_compiling
-from ..turns import Account, Focus, success_rate
+from ..turns import MIN_TURNS, Account, Focus, success_rate
 from .fair_lock import FairLock
 
 if TYPE_CHECKING:
@@ -39,10 +39,8 @@ _SHORTEST_TURN: Final = 0.3
 _LOOK_AHEAD_WEIGHT: Final = 0.15
 _IDLE_WEIGHT: Final = 1e-3
 # In this last share of the time limit, urgent turns that look ahead no longer wait for the focus, unless
-# greedy still has a core.
+# greedy still has a core. A search whose bounds can still rise afterwards then works on its plan.
 _LAST_SHARE: Final = 1 / 3
-# In this last share of it, a search whose bounds can still rise afterwards works on its plan.
-_PLAN_SHARE: Final = 0.15
 # Threads beyond this gain little, and each has its own copy of the local search state.
 MAX_THREADS: Final = 16
 
@@ -140,12 +138,12 @@ def schedule(
 
     `audit` runs before each turn of the calling thread. It may withdraw bounds, which reopens their tiers.
     The `baseline` is polled before every turn, and keeps one of the threads idle while it runs.
-    With `ends_with_plans`, the last turns go to the methods that can still improve the plan.
+    With `ends_with_plans`, the last turns go to the methods and tiers that can still improve the plan.
     """
     for method in methods:
         method.restart()
     with suppress(OutOfTime):  # also between turns, while a method decides whether it applies
-        plan_seconds = _PLAN_SHARE * state.options.time_limit if ends_with_plans else 0.0
+        plan_seconds = _LAST_SHARE * state.options.time_limit if ends_with_plans else 0.0
         _Scheduler(state, methods, min(threads, MAX_THREADS), audit, baseline, plan_seconds).run()
 
 
@@ -188,6 +186,8 @@ class _Scheduler:
         self._open_tiers: list[int] = []  # as of the last choice of a turn
         self._exhausted: set[int] = set()  # those on which no method could work then
         self._focus = Focus()
+        # By the costs down to a tier: the turns that have tried to lower them.
+        self._plan_turns: Counter[tuple[int, ...]] = Counter()
         self._failed: set[Method] = set()
         self._running: list[_Turn] = []
         self.lock = FairLock()
@@ -258,7 +258,11 @@ class _Scheduler:
         # Only the main thread sees all methods.
         self._exhausted = (set(self._open_tiers) if is_main else self._exhausted) - workable
         tiers = [tier for tier in self._open_tiers if tier not in self._exhausted]
+        is_ending = self._state.deadline.at - now < self._plan_seconds
+        if is_ending:  # the tiers that still gain need the time more than those that have stalled
+            tiers = [tier for tier in tiers if self._plan_turns[costs[: tier + 1]] < MIN_TURNS] or tiers
         order = self._focus.order(tiers, costs, gaps, now, self._state.deadline.at)
+        order += [tier for tier in self._open_tiers if tier not in order]
         bids = []
         for rank, tier in pairs:
             if self._methods[rank] not in self._failed:
@@ -267,7 +271,7 @@ class _Scheduler:
         # Drop the bids that a method made before it raised an error for a later tier.
         if not (bids := [bid for bid in bids if self._methods[bid.rank] not in self._failed]):
             return None
-        if self._state.deadline.at - now < self._plan_seconds:
+        if is_ending:
             bids = [bid for bid in bids if self._methods[bid.rank].can_still_improve_plan(bid.tier)] or bids
         _, rank, tier, wanted_seconds = min(bids)
         method = self._methods[rank]
@@ -311,12 +315,13 @@ class _Scheduler:
         """Run a turn, and record its time and gains."""
         state, method = self._state, turn.method
         account = self._accounts[method, turn.tier]
-        start = monotonic()
+        start, costs_before = monotonic(), state.costs[: turn.tier + 1]
         token = _current.set((self, turn))
         self._running.append(turn)
         try:
             with state.turn_of(method.name) as tally, self._guarded(method):
                 may_gain_more = _run(method, turn.tier, Deadline.after(turn.seconds))
+                self._plan_turns[costs_before] += not method.looks_ahead
                 if not may_gain_more:
                     costs = state.refresh_costs()
                     # If the costs above changed during the turn, its verdict is about another problem.

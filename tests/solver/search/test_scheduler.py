@@ -123,8 +123,20 @@ class Bounding(Gaining):
 )
 def test_last_turns_go_to_the_plan_if_a_method_can_improve_it(kinds, ends_with_plans, last_methods):
     turns = FakeSearch(500).run(*kinds, ends_with_plans=ends_with_plans).turns
-    names = {name for start, name, _, _ in turns if start > 0.85 * LIMIT} or {turns[-1][1]}
+    names = {name for start, name, _, _ in turns if start > 2 / 3 * LIMIT} or {turns[-1][1]}
     assert names == last_methods
+
+
+class GainingInLastTier(Idle):
+    def finish_turn(self, tier):
+        self.state.open_gaps[2] -= tier == 2
+        return True
+
+
+@pytest.mark.parametrize("ends_with_plans, has_turns_above", [(True, False), (False, True)])
+def test_last_turns_skip_stalled_tiers_while_another_gains(ends_with_plans, has_turns_above):
+    turns = FakeSearch(500, 0, 500).run(GainingInLastTier, ends_with_plans=ends_with_plans).turns
+    assert any(tier == 0 for start, _, tier, _ in turns if start > 2 / 3 * LIMIT) == has_turns_above
 
 
 def test_tiers_get_their_turns_from_the_top_and_every_method_tries_each():
