@@ -20,7 +20,7 @@ from ..deadline import NEVER, Deadline, OutOfTime, monotonic
 from ..failures import containing_errors
 from ..plans.bound import Bound, Source
 from ..proofs.prover import Prover, costs_in
-from ..work import refunded
+from ..work import is_metering, refunded
 from .array_search import new_relaxation
 from .scheduler import search_lock_released
 from .second_opinion import Opinion, challenge
@@ -43,6 +43,8 @@ _PROVISIONAL_SHARE: Final = 0.15
 # The shares of what is left for one verification, and for one search for dual values or a better plan.
 _VERIFYING_SHARE: Final = 0.85
 _SEARCHING_SHARE: Final = 0.3
+# However late the search is, a verification gets this long, which suffices for a small round.
+_MIN_VERIFYING_SECONDS: Final = 0.5
 # The seconds to build the verifier's rows, which cannot be interrupted: for each pod, and for each pair of a
 # pending class and a node.
 _SECONDS_PER_POD: Final = 2e-5
@@ -78,11 +80,11 @@ class Audit:
         self._has_tried_limits = self._has_tested_limits = False
 
     @contextmanager
-    def spending(self, share: float, *, enforced: bool = True) -> Iterator[Deadline]:
+    def spending(self, share: float, end: Deadline = NEVER, *, enforced: bool = True) -> Iterator[Deadline]:
         """Run a block on a share of the remaining allowance. A timeout or an internal error ends only it."""
         with refunded():
             start = monotonic()
-            deadline = Deadline(start + share * self.seconds)
+            deadline = min(Deadline(start + share * self.seconds), end)
             with containing_errors(), suppress(OutOfTime), (deadline if enforced else NEVER).enforced():
                 yield deadline
             self.seconds -= monotonic() - start
@@ -112,7 +114,9 @@ class Audit:
             if is_affordable and costs not in self._verified and self.relaxation is not None:
                 self._verified.add(costs)
                 share = _VERIFYING_SHARE if is_final else _PROVISIONAL_SHARE
-                self._verify(state.incumbent, name, costs[:-1], share, during_search=not is_last)
+                # What the search has no time for is verified with the final bounds, beside the finish.
+                end = NEVER if is_metering() else max(state.deadline, Deadline.after(_MIN_VERIFYING_SECONDS))
+                self._verify(state.incumbent, name, costs[:-1], share, end, during_search=not is_last)
             if is_final and _is_in_doubt(state, tier):
                 self._challenged.add(costs)
                 best = state.incumbent.best
@@ -180,6 +184,7 @@ class Audit:
         name: str,
         given: tuple[int, ...],
         share: float,
+        end: Deadline = NEVER,
         *,
         during_search: bool = False,
     ) -> None:
@@ -190,7 +195,7 @@ class Audit:
             return
         if not self.has_time:
             return
-        with self.spending(share) as deadline:
+        with self.spending(share, end) as deadline:
             with search_lock_released() if during_search else nullcontext():
                 verdict = self._prover.judge(tier, above, self.relaxation, deadline)
             self._judged.add((name, bound.value))

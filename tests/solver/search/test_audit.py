@@ -10,7 +10,7 @@ from kubestow.framework.certificates import verifier
 from kubestow.models.errors import BoundContradiction
 from kubestow.reports.terminal.view import View
 from kubestow.solver import api
-from kubestow.solver.deadline import OutOfTime
+from kubestow.solver.deadline import Deadline, OutOfTime
 from kubestow.solver.local.search import LocalSearch
 from kubestow.solver.node_relaxation import relaxation
 from kubestow.solver.node_relaxation.program import build_program
@@ -79,6 +79,27 @@ def test_second_opinion_leaves_a_valid_plan_unproven_if_no_other_bound_exists(mo
     result = ks.solve(CROWDED, work_limit=5)
     assert first_tier(result.plan) == (5, 6)
     assert ks.check(result).holds
+
+
+def test_late_search_leaves_a_long_verification_to_the_final_bounds(monkeypatch):
+    check, judge, allowances = Audit.check_closed_tiers, prover.Prover.judge, []
+
+    def check_late(self, state, **options):
+        with monkeypatch.context() as patch:
+            patch.setattr(state, "deadline", Deadline.after(0))
+            check(self, state, **options)
+
+    def judge_slowly(self, tier, above, relaxation, deadline):
+        allowances.append(deadline.remaining)
+        if deadline.remaining < 1:
+            raise OutOfTime
+        return judge(self, tier, above, relaxation, deadline)
+
+    monkeypatch.setattr(Audit, "check_closed_tiers", check_late)
+    monkeypatch.setattr(prover.Prover, "judge", judge_slowly)
+    plan = ks.solve(CROWDED, time_limit=100, workers=1).plan
+    assert allowances[0] < 1
+    assert plan.tiers[0].proof == "certified"
 
 
 def test_each_kind_of_proof_is_shown():
