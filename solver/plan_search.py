@@ -242,7 +242,8 @@ class SteeredSearch(PlanSearch):
         def starts() -> Starts:
             if self.is_ahead_of_greedy:
                 round_.measure_replay()
-            return Starts(round_.greedy_result().outcome, self._with_variant(known), round_.end_of_search())
+            greedy, end = round_.greedy_result(), round_.end_of_search()
+            return Starts(greedy.outcome, self._with_variant(known), end, greedy.inadmissible_variant)
 
         bounding = partial(search, progress=None)
         return search_steered_runs(self._cluster, options, self._clock.start, bounding, starts)

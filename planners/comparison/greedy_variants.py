@@ -47,6 +47,7 @@ def run_variants(options: SolveOptions, cluster: Cluster, greedy: GreedyResult) 
         return greedy
     finished: list[GreedyVariant] = []
     plans: dict[tuple[int, ...], Outcome] = {}
+    lowest_costs, inadmissible = greedy.value.costs, None
     with metering() if options.work_limit else nullcontext(), suppress(OutOfTime):
         deadline = Deadline.after(seconds)
         for variant, changed in _variants(cluster, options.seed):
@@ -61,8 +62,11 @@ def run_variants(options: SolveOptions, cluster: Cluster, greedy: GreedyResult) 
                 finished.append(variant.model_copy(update=result))
                 if outcome.admissible:
                     plans.setdefault(value.costs, outcome)
+                if value.costs < lowest_costs:
+                    lowest_costs, inadmissible = value.costs, None if outcome.admissible else outcome
             expected_seconds = monotonic() - start
-    return greedy._replace(variants=tuple(finished), best_variant=plans[min(plans)] if plans else None)
+    best = plans[min(plans)] if plans else None
+    return greedy._replace(variants=tuple(finished), best_variant=best, inadmissible_variant=inadmissible)
 
 
 def _is_ideal(cluster: Cluster, greedy: GreedyResult) -> bool:

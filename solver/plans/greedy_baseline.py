@@ -24,6 +24,7 @@ class GreedyResult(NamedTuple):
     """Greedy's result. `seconds` includes indexing.
 
     A comparison also runs `variants` of greedy, of which `best_variant` is the best admissible outcome.
+    An `inadmissible_variant` that beats it and greedy can only guide a steered run.
     """
 
     outcome: Outcome
@@ -31,6 +32,7 @@ class GreedyResult(NamedTuple):
     seconds: float
     variants: tuple[GreedyVariant, ...] = ()
     best_variant: Outcome | None = None
+    inadmissible_variant: Outcome | None = None
 
 
 def greedy_outcome(

@@ -43,11 +43,15 @@ _PATIENCE_PER_POD: Final = 30
 
 
 class Starts(NamedTuple):
-    """Greedy's outcome, a further `known` plan, and the deadline that follows from greedy's time."""
+    """Greedy's outcome, a further `known` plan, and the deadline that follows from greedy's time.
+
+    The `guide` is an outcome that may be inadmissible.
+    """
 
     greedy: Outcome
     known: Outcome | None
     deadline: Deadline
+    guide: Outcome | None = None
 
 
 def search_steered_runs(
@@ -60,7 +64,7 @@ def search_steered_runs(
     """Return the best run, with the bounds of the ordinary `search`. `starts` may wait for greedy."""
     deadline = Deadline(start + options.time_limit)
     relaxed = search(replace(options, time_limit=max(deadline.fraction(_BOUNDING_SHARE).at - start, 1e-6)))
-    greedy, known, deadline = (Outcome(), None, deadline) if relaxed.interrupted else starts()
+    greedy, known, deadline, guide = Starts(Outcome(), None, deadline) if relaxed.interrupted else starts()
     runs = RunSearch(cluster, greedy, options)
     best = runs.incumbent
     trivial = [Bound(name, value, Source.FEASIBLE_NODES) for name, value in relaxed.trivial_bounds.items()]
@@ -74,7 +78,7 @@ def search_steered_runs(
             if known:
                 runs.offer_plan(known)
             runs.follow(relaxed.best, deadline)
-            runs.improve([relaxed.best, *filter(None, [known]), greedy], deadline)
+            runs.improve([relaxed.best, *filter(None, [known, guide]), greedy], deadline)
     except KeyboardInterrupt:
         is_interrupted = True
     return replace(

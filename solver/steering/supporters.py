@@ -44,7 +44,7 @@ def follow_with_supporters(run: SteeredRun, pods: Sequence[int], earlier: Iterab
 def _needed_topology_keys(cluster: Cluster, pods: Iterable[int]) -> tuple[dict[int, set[str]], list[int]]:
     """Return the topology keys by which some pods need each count class, and the pods that need any."""
     dependants = [pod for pod in pods if cluster.pods[pod].terms.required_affinity]
-    keys = defaultdict(set)
+    keys: dict[int, set[str]] = defaultdict(set)
     for pod in {cluster.pods[pod].cls: pod for pod in dependants}.values():
         terms = cluster.pods[pod].terms.required_affinity
         if matcher := term_matcher(cluster, *terms):

@@ -33,7 +33,7 @@ from kubestow.planners.comparison.compare import compare
 from kubestow.planners.comparison.greedy_variants import _variants
 from kubestow.solver.api import solve, solve_round
 from kubestow.solver.plans.apply import new_allocations
-from kubestow.solver.plans.greedy_baseline import greedy_outcome
+from kubestow.solver.plans.greedy_baseline import GreedyResult, greedy_outcome
 from kubestow.solver.plans.objective import evaluate_outcome
 from kubestow.solver.plans.outcome import Outcome
 from kubestow.solver.plans.replay import inadmissible
@@ -183,3 +183,17 @@ def test_pod_that_an_affinity_needs_stays_in_the_zone_of_its_guide():
     run = SteeredRun(indexed, Guide(dict(zip(indexed.pending, (small, full), strict=True))))
     schedule_level(run, 10)
     assert (run.placed, run.victims) == (dict.fromkeys(indexed.pending, small), set())
+
+
+def test_best_variant_is_kept_as_a_guide_although_it_is_inadmissible(monkeypatch):
+    def inadmissible_outcome(*arguments):
+        outcome, value = greedy_outcome(*arguments)
+        return replace(outcome, admissible=False), value
+
+    monkeypatch.setattr(greedy_variants, "greedy_outcome", inadmissible_outcome)
+    pods = pod("small").req(cpu="1").created(9).times(2), pod("large").req(cpu="2").created(1)
+    indexed = build_cluster(cluster(node("a", cpu="2"), node("b", cpu="2"), *pods))
+    greedy = GreedyResult(*greedy_outcome(indexed), 0.0)
+    result = greedy_variants.run_variants(replace(OPTIONS, work_limit=100), indexed, greedy)
+    assert (len(greedy.outcome.placed), len(result.inadmissible_variant.placed)) == (2, 3)
+    assert result.best_variant is None

@@ -97,6 +97,8 @@ def test_late_search_leaves_a_long_verification_to_the_final_bounds(monkeypatch)
 
     monkeypatch.setattr(Audit, "check_closed_tiers", check_late)
     monkeypatch.setattr(prover.Prover, "judge", judge_slowly)
+    set_search_parameters(monkeypatch, small_model=0)
+    only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
     plan = ks.solve(CROWDED, time_limit=100, workers=1).plan
     assert allowances[0] < 1
     assert plan.tiers[0].proof == "certified"
