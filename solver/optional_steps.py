@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Self, TypeAlias, TypeVar, cast
 
 from ..models.memory import collection_paused
+from .backends.held_interrupts import allowing_interrupts
 from .deadline import NEVER, Deadline, OutOfTime
 from .engines.engine import BackgroundTask
 from .failures import collecting_errors, containing_errors, report
@@ -81,9 +82,10 @@ class OptionalSteps:
             return None
         position = chain.steps.index(step)
         try:
-            while len(chain.results) <= position and not self.interrupted:
-                if not chain.advance(by or self._deadline):
-                    break
+            with allowing_interrupts():
+                while len(chain.results) <= position and not self.interrupted:
+                    if not chain.advance(by or self._deadline):
+                        break
         except KeyboardInterrupt:
             self.interrupted = True
         return cast("T", chain.results[position]) if position < len(chain.results) else None

@@ -6,6 +6,7 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
+from .backends.held_interrupts import allowing_interrupts
 from .engines.engine import BackgroundTask
 from .failures import report
 
@@ -99,17 +100,18 @@ class RoundBounds:
             result = replace(result, bounds=bounds)
 
         try:
-            answer = None
-            if self._task and not result.interrupted:
-                if answer := self._task.last_report(end):
-                    take(answer)
-                    *_, statistics = answer
-                    result = replace(result, methods=(*result.methods, statistics))
-                self.audit.seconds = min(self.audit.seconds, end.remaining)
-            if not (result.interrupted or (answer and self._task_costs == result.valuation.costs)):
-                work = self._last_work(result)
-                with self._clock.under_work_limit():
-                    work.run(self._clock.end_of_work, take)
+            with allowing_interrupts():
+                answer = None
+                if self._task and not result.interrupted:
+                    if answer := self._task.last_report(end):
+                        take(answer)
+                        *_, statistics = answer
+                        result = replace(result, methods=(*result.methods, statistics))
+                    self.audit.seconds = min(self.audit.seconds, end.remaining)
+                if not (result.interrupted or (answer and self._task_costs == result.valuation.costs)):
+                    work = self._last_work(result)
+                    with self._clock.under_work_limit():
+                        work.run(self._clock.end_of_work, take)
         except KeyboardInterrupt:
             result = replace(result, interrupted=True)
         if result.interrupted:

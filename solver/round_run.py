@@ -25,6 +25,7 @@ from ..models.extensions import blamed
 from ..models.memory import collection_paused
 from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
+from .backends.held_interrupts import allowing_interrupts, holding_interrupts
 from .backends.interrupts import run_to_the_end
 from .cycle_loops import prepare_cycles
 from .deadline import NEVER, Deadline, monotonic
@@ -153,6 +154,7 @@ class RoundRun:
         self._start_greedy()
         with self.clock.charging(SEARCH_STAGE), self.clock.under_work_limit():
             result = self._search.run(progress, known, self._bounds.audit)
+        self._resources.enter_context(holding_interrupts())  # so that Ctrl-C cannot discard the result
         self._search_seconds = self.clock.elapsed
         solved, is_early = None, self.baseline.is_running and not result.interrupted
         if is_early:  # greedy is rarely better, so do not wait for it
@@ -220,7 +222,12 @@ class RoundRun:
     def with_time_notes(self, solved: SolvedRound) -> SolvedRound:
         """Add the notes on omitted steps and on a late run. Call this last, for complete times."""
         notes = self.clock.notes("greedy", "finishing and replaying the plan", self.greedy_result().seconds)
-        return _with_notes(solved, notes)
+        try:
+            with allowing_interrupts():
+                return _with_notes(solved, notes)
+        except KeyboardInterrupt:
+            self.interrupted = True
+            return self._timed(_with_notes(solved, notes), self.clock.start)
 
     # -- greedy --
 
@@ -261,7 +268,7 @@ class RoundRun:
         if not self.baseline.is_running:
             return self.baseline.result()
         self.listener(WAITING_PHASE)
-        with self.clock.charging(WAITING_PHASE):
+        with self.clock.charging(WAITING_PHASE), allowing_interrupts():
             return self.baseline.result()
 
     def _run_greedy(self) -> GreedyResult:

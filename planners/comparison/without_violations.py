@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from ...models.plan import Plan, WithoutViolations
 from ...models.tiers import kind_of
 from ...solver.api import solve_round
+from ...solver.backends.held_interrupts import allowing_interrupts
 from .sparing import spare_violating_victims
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ def with_searched_alternative(
         options = replace(options, work_limit=_WORK_SHARE * options.work_limit)
     else:
         options = replace(options, time_limit=seconds)
-    with suppress(KeyboardInterrupt):
+    with suppress(KeyboardInterrupt), allowing_interrupts():
         other = solve_round(snapshot, options, watch=watch).plan
         if not other.stats.interrupted:
             proven = other.status == "OPTIMAL"

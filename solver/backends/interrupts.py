@@ -7,6 +7,7 @@ from contextvars import copy_context
 from typing import TYPE_CHECKING, TypeVar
 
 from ..deadline import is_cancelled
+from .held_interrupts import allowing_interrupts
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -47,10 +48,11 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     _thread.start_new_thread(copy_context().run, (target,))
     while True:
         try:
-            while not (results or errors):
-                # Poll, because a signal delivered to another thread does not wake this one.
-                if not done.acquire(timeout=POLL_SECONDS) and is_cancelled():
-                    stop()
+            with allowing_interrupts():
+                while not (results or errors):
+                    # Poll, because a signal delivered to another thread does not wake this one.
+                    if not done.acquire(timeout=POLL_SECONDS) and is_cancelled():
+                        stop()
             break
         except KeyboardInterrupt:
             interrupted = True
