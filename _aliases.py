@@ -419,6 +419,8 @@ MOVED: Final[dict[str, str]] = {
 """Old path to new path, relative to the package. An entry for a package covers its modules."""
 
 RENAMED: Final[dict[str, str]] = {
+    "framework.workload.v1_36.preemption:units_of": "framework.workload.v1_36.reprieve_order:units_of",
+    "framework.workload.v1_36.preemption:breaking": "framework.workload.v1_36.reprieve_order:breaking",
     "solver.bounds.lp_relaxation:LinearSolution": "solver.backends.lp:LastIterate",
     "planners.spare_core:Prefetch": "SpareCoreTask",
     "planners.spare_core:prefetching": "SpareCoreTask",

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 from ..framework.loops.active import MIN_NODES
+from ..framework.rules.groups import groups
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
@@ -19,3 +20,9 @@ def prepare_cycles(cluster: Cluster, n_cycles: int) -> None:
         from .kernel.compiler import install_cycle_loops
 
         install_cycle_loops()
+
+
+def prepare_greedy(cluster: Cluster) -> None:
+    """Prepare for a greedy run. Groups that preempt may bind one at a time, each after a pass over all."""
+    n_groups = sum(bool(group.pending) and not group.topology_keys for group in groups(cluster))
+    prepare_cycles(cluster, len(cluster.pending) + n_groups**2)

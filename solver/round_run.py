@@ -27,7 +27,7 @@ from ..models.plan import Plan, Stats
 from ..models.progress import ignore_progress
 from .backends.held_interrupts import allowing_interrupts, holding_interrupts
 from .backends.interrupts import run_to_the_end
-from .cycle_loops import prepare_cycles
+from .cycle_loops import prepare_greedy
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import BackgroundTask, has_spare_core
 from .engines.shared_round import SharedRound
@@ -240,7 +240,7 @@ class RoundRun:
             require_usable_methods(cluster, options)
         is_forked = len(cluster.pending) >= _LATE_BASELINE_PODS and has_spare_core(options)
         if is_forked:
-            prepare_cycles(cluster, len(cluster.pending))
+            prepare_greedy(cluster)
             State.initial(cluster)  # it indexes the devices, which both processes then share
             task = self._variants, self.clock.end_of_finish if self._needs_greedy_plan else None
             self.baseline.delegate_to(

@@ -201,6 +201,11 @@ class ClassView:
         return not self.relative_scorers and self.error is None
 
     @property
+    def final_ranking(self) -> tuple[Ints, ResourceRanking] | None:
+        """The static ranks and the arguments of the compiled loop, if these alone rank the feasible nodes."""
+        return (self._static_ranks, self._ranking) if self._ranking and self.has_final_ranks else None
+
+    @property
     def passing_mask(self) -> Bools:
         """The nodes that pass every static and local filter; bool[N]."""
         mask: Bools = self.ranks != INFEASIBLE

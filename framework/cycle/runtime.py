@@ -525,6 +525,17 @@ class Framework:
                 scores[plugin.name] = plugin.normalize(data, raw) * self.profile.weights[plugin.name]
         return scores
 
+    def competes_for_resources_only(self, state: "State", i: int) -> bool:
+        """Whether the pods of a state, or any part of them, keep pod i from a node only by its resources."""
+        cycle = self.pre_filter(state, i)
+        return (
+            self._has_only_built_in_plugins
+            and cycle.rejected is None
+            and all(
+                p is self.resources_filter or isinstance(p, StaticFilter) for p, _ in cycle.active_filters
+            )
+        )
+
     def scores_by_other_nodes(self, i: int) -> bool:
         """Whether a node's score for pod i may depend on the pods of other nodes."""
         return any(p.scope is Scope.CLUSTER and p.may_prefer(i) for p in self._scores)

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from .dry_runs import cheapest_node, update_dry_runs
+from .group_reprieve import reprieve_units
 from .node_ranks import exclude_reserved_nodes, rank_nodes
 from .spread_choice import best_node_with_spread
 
@@ -22,10 +23,11 @@ class Loops(NamedTuple):
     best_node_with_spread: Callable[..., int]
     update_dry_runs: Callable[..., None]
     cheapest_node: Callable[..., int]
+    reprieve_units: Callable[..., int]
 
 
 INTERPRETED: Final = Loops(
-    rank_nodes, exclude_reserved_nodes, best_node_with_spread, update_dry_runs, cheapest_node
+    rank_nodes, exclude_reserved_nodes, best_node_with_spread, update_dry_runs, cheapest_node, reprieve_units
 )
 
 _installed: list[Loops] = []

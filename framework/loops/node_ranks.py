@@ -61,11 +61,41 @@ def rank_nodes(
         if not passes:
             ranks[n] = INFEASIBLE
             continue
-        evenness = _evenness(n, allocatable, requested, balance, 1)
-        if scores_change:
-            evenness = 50 + (50 + evenness - _evenness(n, allocatable, requested, balance, 0)) // 2
-        points = fit_weight * _fit_score(n, allocatable, requested, nonzero, fit, strategy, shape)
-        ranks[n] = static_ranks[n] + (points + balance_weight * evenness) * len(ranks)
+        points = node_points(
+            n,
+            allocatable,
+            requested,
+            nonzero,
+            fit,
+            fit_weight,
+            strategy,
+            shape,
+            balance,
+            balance_weight,
+            scores_change,
+        )
+        ranks[n] = static_ranks[n] + points * len(ranks)
+
+
+def node_points(
+    n: int,
+    allocatable: Table,
+    requested: Table,
+    nonzero: Table,
+    fit: Table,
+    fit_weight: int,
+    strategy: int,
+    shape: Ints,
+    balance: Table,
+    balance_weight: int,
+    scores_change: bool,
+) -> int:
+    """Return the weighted sum of the two scores of node n."""
+    evenness = _evenness(n, allocatable, requested, balance, 1)
+    if scores_change:
+        evenness = 50 + (50 + evenness - _evenness(n, allocatable, requested, balance, 0)) // 2
+    fit_score = _fit_score(n, allocatable, requested, nonzero, fit, strategy, shape)
+    return fit_weight * fit_score + balance_weight * evenness
 
 
 def exclude_reserved_nodes(

@@ -191,13 +191,14 @@ class Nominations:
         return np.zeros_like(usage) if j in self.in_flight else usage
 
     def _total_usage(self, min_priority: int) -> NominatedUsage:
+        pods = np.fromiter(self.node_of.keys() - self.in_flight, np.int64)
+        pods = pods[self._priorities[pods] >= min_priority]
         usage = np.zeros((self._usage.shape[1], self._n_nodes), dtype=self._usage.dtype)
-        total = NominatedUsage(usage, np.zeros(self._n_nodes, dtype=np.int64))
-        pods = [j for j in self.node_of if self._priority(j) >= min_priority]
-        np.add.at(total.count, self._node_array[pods], 1)
-        queued = [j for j in pods if j not in self.in_flight]
-        np.add.at(usage.T, self._node_array[queued], self._usage[queued])
-        return total
+        np.add.at(usage.T, self._node_array[pods], self._usage[pods])
+        count = np.bincount(self._node_array[pods], minlength=self._n_nodes)
+        for j in self.node_of.keys() & self.in_flight if min_priority <= 0 else ():
+            count[self.node_of[j]] += 1
+        return NominatedUsage(usage, count)
 
     def _change(self, i: int, n: int, by: int) -> None:
         self.dirty_nodes.record(n)

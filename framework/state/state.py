@@ -42,6 +42,9 @@ if TYPE_CHECKING:
     from ..index.matchers import Matcher
     from ..index.quota_charges import Amounts
 
+_MIN_BULK_REMOVALS: Final = 32
+"""Fewer pods are removed faster one by one than with array operations."""
+
 _versions = count(1)
 
 NO_ALLOCATIONS: Final[Mapping[str, Allocation]] = MappingProxyType({})
@@ -229,6 +232,35 @@ class State:
             self.claims.remove(i)
         if self.volumes is not None:
             self.volumes.remove(i, n)
+
+    def remove_in_dry_run(self, pods: Sequence[int]) -> None:
+        """Remove pods as preemption's dry runs do, which free no device; faster than `remove` for many."""
+        if len(pods) < _MIN_BULK_REMOVALS:
+            for i in pods:
+                self.remove(i, devices=False)
+            return
+        cluster, indices = self.cluster, np.array(pods, dtype=np.int64)
+        nodes = self.node_of[indices]
+        for totals, amounts in (self.requested, cluster.usage), (self.nonzero, cluster.nonzero):
+            for row, column in zip(totals, amounts[indices].T, strict=True):
+                np.subtract.at(row, nodes, column)
+        self.pod_count -= np.bincount(nodes, minlength=cluster.n_nodes)
+        for i in indices[
+            np.isin(cluster.count_class_of[indices], list(self._counters.keys_by_class))
+        ].tolist():
+            alive_by = 0 if self.terminating[i] else -1
+            self._counters.change(cluster.pods[i].count_class, self.node_of.item(i), -1, alive_by)
+        for i in pods if self.quotas is not None or self.volumes is not None else ():
+            if self.quotas is not None:
+                self.quotas.remove(i)
+            if self.volumes is not None:
+                self.volumes.remove(i, self.node_of.item(i))
+        self.node_of[indices], self.terminating[indices] = -1, False
+        is_on_node = (self.node_of >= 0).tobytes().__getitem__
+        for n in np.unique(nodes).tolist():
+            self._pods_on[n] = tuple(filter(is_on_node, self._pods_on[n]))
+            self.dirty_nodes.record(n)
+        self.version = next(_versions)
 
     def take_back(self, i: int) -> None:
         """Undo the last `place`, which must be of pod i. Unlike `remove`, this also restores its claims."""

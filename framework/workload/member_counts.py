@@ -34,6 +34,8 @@ class MemberCounts:
     ----------
     by_node : list of int64[N]
         For each kind, at most the number of members; `UNKNOWN` where they must be tried one by one.
+    losses : list of int
+        The loss of each kind.
     """
 
     def __init__(
@@ -42,7 +44,7 @@ class MemberCounts:
         self._variant, self._info, self._kinds = variant, info, kinds
         self.by_node = by_node
         self.needed = max(1, variant.needed(info) - len(info.scheduled))
-        self._losses = [self._loss(*each) for each in zip(kinds, by_node, strict=True)]
+        self.losses = [self._loss(*each) for each in zip(kinds, by_node, strict=True)]
 
     @classmethod
     def of(
@@ -65,7 +67,8 @@ class MemberCounts:
         for other in self._kinds:
             if other is kind or not (n_earlier := len(earlier.intersection(other.pods))):
                 continue
-            displaced = int(by_node.max(initial=0))
+            shared_nodes = framework_for(cluster, other.pods[0]).statically_passing(other.pods[0])
+            displaced = int(by_node.max(initial=0, where=shared_nodes))
             if not is_excluded_by(cluster, kind.pods[0], other.pods[0]):
                 amounts = zip(cluster.pods[other.pods[0]].usage, kind.demand, strict=True)
                 ratios = [-(-used // amount) for used, amount in amounts if amount > 0]
@@ -76,7 +79,7 @@ class MemberCounts:
     def bounds(self, capacities: Sequence[int]) -> tuple[int, int]:
         """Return the fewest and the most members that find a node, given the capacity for each kind."""
         fewest = most = 0
-        for kind, capacity, loss in zip(self._kinds, capacities, self._losses, strict=True):
+        for kind, capacity, loss in zip(self._kinds, capacities, self.losses, strict=True):
             fewest += min(len(kind.pods), max(0, capacity - loss))
             most += min(len(kind.pods), capacity)
         return fewest, most
@@ -104,7 +107,7 @@ class MemberCounts:
         nodes = np.concatenate([placement.indices for placement in placements])
         values = np.insert(np.array(self.by_node).T[nodes], ends, 0, axis=0)
         starts = ends - sizes + np.arange(len(sizes))
-        ample = [len(kind.pods) + loss for kind, loss in zip(self._kinds, self._losses, strict=True)]
+        ample = [len(kind.pods) + loss for kind, loss in zip(self._kinds, self.losses, strict=True)]
         totals = np.minimum(np.add.reduceat(values, starts), ample)
         totals[np.minimum.reduceat(values, starts) == UNKNOWN] = UNKNOWN
         return [

@@ -70,7 +70,7 @@ def _sample_pod(cluster: "Cluster", info: PodGroupInfo) -> int:
 
 
 def copies_fitting(
-    state: "State", demand: Sequence[int], nodes: Ints, reserved: NominatedUsage | None = None
+    state: "State", demand: Sequence[int], nodes: Ints | slice, reserved: NominatedUsage | None = None
 ) -> Ints:
     """Return how many pods with a demand fit on each of some nodes, beside the `reserved` capacity."""
     n_fitting = state.cluster.allowed_pods[nodes] - state.pod_count[nodes]

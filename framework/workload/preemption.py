@@ -12,7 +12,7 @@ To *reprieve* a pod is to put it back, so that it is not evicted. A *budget* is 
 Source: KEP-5710; kube-scheduler plugins/defaultpreemption (PodGroupPostFilter).
 """
 
-from collections.abc import Callable, Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -30,15 +30,17 @@ from ..cycle.preemption import (
     Guarded,
     protected_victims_status,
 )
-from ..cycle.reprieve_order import protected, violating
+from ..cycle.reprieve_order import violating
 from ..cycle.runtime import framework_for
 from ..definitions.names import BUILT_IN
 from ..index.affinity import PodTerms
+from ..rules.affinity_groups import matching_term_groups
 from ..rules.composites import Composite
 from ..rules.groups import Group
 from ..rules.queue_preemption import preempts_by_priority
 from ..rules.spread import hard_constraints
 from ..state.nominations import pod_priorities
+from .evictable import Evictable, shared_by_preemptors
 from .member_kinds import is_excluded_by
 from .placement import Assignment, PodGroupInfo
 from .variants import WorkloadCycleVariant
@@ -110,32 +112,27 @@ def find_victims(
         return f"pod group preemption: {ineligible}"
 
     priority = min(pods[i].priority for i in info.pods)
-    running = np.flatnonzero((state.node_of >= 0) & (pod_priorities(cluster) < priority)).tolist()
-    lower_priority_units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
-    if not lower_priority_units:
+    lower, violating_pods, violating_units = shared_by_preemptors(
+        _potential_victims, state, priority, pdb_tracker
+    )
+    if not lower.lower_priority_pods.size:
         return f"pod group preemption: {NO_VICTIMS.message}"
-    run = ClusterDryRun(state, state.copy(), lower_priority_units, priority, pdb_tracker)
+    run = ClusterDryRun(state, state.copy(), lower)
     run.remove_all()
     assignment = place(run.trial)
     if not assignment:
         status = run.why_protected(lambda: place(run.trial)) or NOT_HELPFUL
         message = f"pod group preemption: {status.message}"
         return GuardedMessage(message) if isinstance(status, Guarded) else message
-    removed = [j for unit in run.units for j in unit.pods]
-    violating_pods = violating(cluster, state, removed, priority, pdb_tracker)
     are_members_local = all(is_local(cluster, i) for i in assignment)
     if _only_own_nodes_matter(variant, run.trial, assignment):
-        own_nodes, samples = set(assignment.values()), [pod_set[0] for pod_set in info.pod_sets]
-        run.spare_unless(
-            lambda j: (
-                state.node_of.item(j) in own_nodes
-                or j in info.scheduled
-                or (
-                    bool(pods[j].terms.required_anti_affinity)
-                    and any(is_excluded_by(cluster, i, j) for i in samples)
-                )
-            )
-        )
+        matters = np.isin(state.node_of, list(assignment.values()))
+        matters[list(info.scheduled)] = True
+        for i, *_ in info.pod_sets:
+            if matching_term_groups(cluster, "required_anti_affinity", i):
+                anti_affine = (j for j in lower.pods.tolist() if pods[j].terms.required_anti_affinity)
+                matters[[j for j in anti_affine if is_excluded_by(cluster, i, j)]] = True
+        run.spare_unless(matters)
 
     def may_stay(unit: VictimUnit) -> bool:
         if any(_is_in_other_domain(cluster, state, info.group, j, assignment) for j in unit.pods):
@@ -147,12 +144,24 @@ def find_victims(
         members = {i: n for i, n in assignment.items() if n in nodes or not only_same_node}
         return _all_pass(variant, run.trial, members)
 
-    violating_units = {k for k, unit in enumerate(run.units) if not violating_pods.isdisjoint(unit.pods)}
     victims = run.reprieve(violating_units, may_stay)
     if not pdb_tracker.within_limits(victims):
         return f"pod group preemption: {EVICTION_LIMIT_MESSAGE}"
     victims_of = _victims_by_member(state, assignment, victims)
     return GroupPreemption(assignment, victims, violating_pods.intersection(victims), victims_of)
+
+
+def _potential_victims(
+    state: "State", priority: int, pdb_tracker: "PdbTracker"
+) -> tuple[Evictable, frozenset[int], frozenset[int]]:
+    """Return the units below a priority, their pods that violate a budget, and those units' positions."""
+    cluster = state.cluster
+    running = np.flatnonzero((state.node_of >= 0) & (pod_priorities(cluster) < priority)).tolist()
+    units = [unit for unit in units_of(cluster, state, running) if unit.priority < priority]
+    lower = Evictable(state, units, priority, pdb_tracker)
+    violating_pods = violating(cluster, state, lower.pods.tolist(), priority, pdb_tracker)
+    positions = lower.positions[np.isin(lower.pods, list(violating_pods))]
+    return lower, violating_pods, frozenset(positions.tolist())
 
 
 def _only_own_nodes_matter(variant: WorkloadCycleVariant, trial: "State", assignment: Assignment) -> bool:
@@ -184,35 +193,29 @@ def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGro
 
 
 class ClusterDryRun:
-    """The state `trial`, a copy of `state` from which the evictable ones of some units can be removed.
+    """The state `trial`, a copy of `state` from which the evictable units can be removed.
 
-    `lower` lists the units below the preemptor's `priority`, most important first, and `units` the evictable
-    ones. If the preemptor depends only on the pods of some `nodes` (bool[N]), the other units never leave.
+    If the preemptor depends only on the pods of some `nodes` (bool[N]), the other units never leave.
     """
 
     def __init__(
-        self,
-        state: "State",
-        trial: "State",
-        lower: Sequence[VictimUnit],
-        priority: int,
-        pdb_tracker: "PdbTracker",
-        nodes: "Bools | None" = None,
+        self, state: "State", trial: "State", lower: Evictable, nodes: "Bools | None" = None
     ) -> None:
         self._state, self.trial = state, trial
-        self._pods = [j for unit in lower for j in unit.pods]
-        self.protected_pods = protected(state.cluster, state, self._pods, priority, pdb_tracker)
-        self.units = lower
-        if self.protected_pods:
-            self.units = [unit for unit in lower if self.protected_pods.isdisjoint(unit.pods)]
-        on_these_nodes = state.node_of >= 0 if nodes is None else nodes[state.node_of]
-        self._matters = matters = on_these_nodes.tobytes()  # by pod; faster to read than an array
-        # The positions of the units that may become victims.
-        self._candidates = sorted({k for k, unit in enumerate(self.units) for j in unit.pods if matters[j]})
+        self._lower, self.protected_pods, self.units = lower, lower.protected_pods, lower.units
+        self._matters = state.node_of >= 0 if nodes is None else nodes[state.node_of]  # by pod
+        self._candidates = self._positions_of(self._matters)  # the units that may become victims
+
+    def _positions_of(self, pods: "Bools") -> list[int]:
+        """Return the positions of the units that have one of some pods (bool[P]), in order."""
+        has_pod = np.zeros(len(self.units), dtype=np.bool_)
+        has_pod[self._lower.positions[pods[self._lower.pods]]] = True
+        positions: list[int] = np.flatnonzero(has_pod).tolist()
+        return positions
 
     def remove_all(self) -> None:
         """Remove all evictable units."""
-        self._remove(j for k in self._candidates for j in self.units[k].pods)
+        self._remove([j for k in self._candidates for j in self.units[k].pods])
 
     def remove_until(self, first: Container[int], is_enough: Callable[[], bool]) -> bool:
         """Remove units in the reverse order of `reprieve` until that is enough; False if it never is.
@@ -223,29 +226,29 @@ class ClusterDryRun:
         order = self._reprieve_order(first)[::-1]
         start, end = 0, _FIRST_REMOVALS
         while start < len(order):
-            self._remove(j for k in order[start:end] for j in self.units[k].pods)
+            self._remove([j for k in order[start:end] for j in self.units[k].pods])
             if is_enough():
                 self._candidates = sorted(order[:end])
                 return True
             start, end = end, 2 * end
         return False
 
-    def spare_unless(self, matters: Callable[[int], bool]) -> None:
-        """Reprieve the units of which no pod matters to the preemptor, without putting them back."""
-        self._candidates = [k for k in self._candidates if any(map(matters, self.units[k].pods))]
+    def spare_unless(self, matters: "Bools") -> None:
+        """Reprieve the units without a pod that matters (bool[P]), without putting them back."""
+        self._candidates = sorted(set(self._positions_of(matters)).intersection(self._candidates))
 
     def _reprieve_order(self, first: Container[int]) -> list[int]:
         return sorted(self._candidates, key=first.__contains__, reverse=True)
 
-    def _remove(self, pods: Iterable[int]) -> None:
-        for j in pods:
-            self.trial.remove(j, devices=False)  # upstream's dry runs free no device
+    def _remove(self, pods: Sequence[int]) -> None:
+        self.trial.remove_in_dry_run(pods)
 
     def why_protected(self, fits: Callable[[], object]) -> "Status | None":
         """Remove the protected pods, too. Return the status that blames them if the group then fits."""
         if not self.protected_pods:
             return None
-        self._remove(j for j in self._pods if self._matters[j] and self.trial.node_of[j] >= 0)
+        pods = self._lower.lower_priority_pods
+        self._remove(pods[self._matters[pods] & (self.trial.node_of[pods] >= 0)].tolist())
         return protected_victims_status(self.trial.cluster, self.protected_pods) if fits() else None
 
     def reprieve(self, first: Container[int], may_stay: Callable[[VictimUnit], bool]) -> tuple[int, ...]:

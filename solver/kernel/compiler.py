@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeAlias
 
 import numpy as np
 
+from ...framework.loops import group_reprieve, node_ranks
 from ...framework.loops.active import INTERPRETED, Loops, install
 from ...models.progress import BACKGROUND_WORK
 from ..work import is_metering
@@ -105,6 +106,7 @@ _MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
         relaxation,
     ),
     **{loop: (sys.modules[loop.__module__],) for loop in (*INTERPRETED, reinsert, cheapest_starts, explore)},
+    INTERPRETED.reprieve_units: (node_ranks, group_reprieve),
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
@@ -179,7 +181,7 @@ def start_compiler() -> subprocess.Popen[bytes]:
 def source_digest(module: Source) -> str:
     """Return a hash of all sources but those of the other kernels. Numba notices changes to one file only."""
     others = {
-        each.__file__ for modules in _MODULES.values() if modules != _MODULES[module] for each in modules
+        each.__file__ for modules in _MODULES.values() for each in modules if each not in _MODULES[module]
     }
     folders = {Path(__file__).parent, _folder(module)}
     sources = sorted(path for folder in folders for path in folder.glob("*.py") if str(path) not in others)
@@ -205,7 +207,8 @@ def _dispatcher(module: Source, locator: str = "") -> Any:
         numba_support.register(_MODULES[module])
         entry = numba_support.run_search if module is search else numba_support.run_relaxation
     else:
-        numba_support.register_helpers(*_MODULES[module])
+        for each in _MODULES[module]:
+            numba_support.register_helpers(each)
     entry.__qualname__ = f"{entry.__name__}_{source_digest(module)}"  # names the cache files
     dispatcher = njit(**_OPTIONS, nogil=is_kernel)(entry)  # a loop ends within microseconds
     configured = settings["CACHE_LOCATOR_CLASSES"]

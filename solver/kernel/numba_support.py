@@ -168,10 +168,11 @@ def register(modules: Iterable[ModuleType]) -> None:
 
 
 @cache
+@cache
 def register_helpers(module: ModuleType) -> None:
-    """Let the loops of the scheduling cycle inline the private functions of their module."""
-    for name, function in inspect.getmembers(module, inspect.isfunction):
-        if name.startswith("_"):
+    """Let the loops of the scheduling cycle inline the functions of a module."""
+    for _, function in inspect.getmembers(module, inspect.isfunction):
+        if function.__module__ == module.__name__:
             register_jitable(_nrt=False, error_model="numpy", forceinline=True)(function)
 
 

@@ -9,7 +9,7 @@ from ...framework.dra.index import device_index
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
 from ...models.progress import ProgressListener, ignore_progress
-from ..cycle_loops import prepare_cycles
+from ..cycle_loops import prepare_greedy
 from .apply import new_allocations
 from .objective import ObjectiveVector, evaluate_outcome
 from .outcome import Outcome
@@ -39,7 +39,7 @@ def greedy_outcome(
     cluster: Cluster, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> tuple[Outcome, ObjectiveVector]:
     """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
-    prepare_cycles(cluster, len(cluster.pending))
+    prepare_greedy(cluster)
     run = run_to_quiescence(cluster, listener)
     outcome = Outcome(
         moves=tuple(run.steps),

@@ -271,7 +271,7 @@ def test_greedy_reports_that_evictions_are_disabled():
 
 @pytest.mark.parametrize("release", ["1.36", "1.37"])
 def test_gang_skips_victim_search_if_evictions_are_disabled(release, monkeypatch):
-    for module in "preemption", "v1_36.preemption":
+    for module in "preemption", "v1_36.reprieve_order":
         monkeypatch.setattr(f"kubestow.framework.workload.{module}.units_of", lambda *_: pytest.fail(release))
     gang = group("g", gang=2, priority=100), high.req(cpu="1").member("g").times(2)
     snapshot = cluster(node("a", cpu="2"), low.req(cpu="2").on("a"), *gang)

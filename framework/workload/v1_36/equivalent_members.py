@@ -21,6 +21,11 @@ if TYPE_CHECKING:
     from .variant import V1_36
 
 
+def leaders_of(info: PodGroupInfo, last: Kind) -> tuple[int, ...]:
+    """Return the members before the final run of the last member's kind."""
+    return tuple(dropwhile(set(last.pods).__contains__, info.pods[::-1]))[::-1]
+
+
 class EquivalentMembers:
     """The capacities for a group's `kinds` in the state `trial`, in which the group fits at first.
 
@@ -44,16 +49,14 @@ class EquivalentMembers:
         self._counts, self._totals = self._count()
 
     def _members_before(self, last: Kind) -> PodGroupInfo | None:
-        """Return the members before the last kind's final run; None if they take more than resources."""
+        """Return the group of the leading members; None if they take more than resources from the others."""
         for other in self._kinds:
             shares_devices = other.has_claims and last.has_claims
             if other is not last and (
                 shares_devices or is_excluded_by(self._trial.cluster, last.pods[0], other.pods[0])
             ):
                 return None
-        return replace(
-            self._info, pods=tuple(dropwhile(set(last.pods).__contains__, self._info.pods[::-1]))[::-1]
-        )
+        return replace(self._info, pods=leaders_of(self._info, last))
 
     def _count(self) -> tuple[MemberCounts | None, list[int]]:
         """Count on all nodes, and sum by kind."""

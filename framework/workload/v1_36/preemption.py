@@ -2,7 +2,7 @@
 
 A *unit* is a running pod, or a group that can only be evicted as a whole. To *reprieve* it is to put it back.
 The *group algorithm* tries the group's pods one by one (`try_placement`). A *budget* is a
-PodDisruptionBudget, and a *protected* pod may not be evicted at all (`reprieve_order`).
+PodDisruptionBudget, and a *protected* pod may not be evicted at all (`cycle.reprieve_order`).
 
 All lower-priority units are removed from a copy of the state, the *trial*. If the group then fits, they are
 reprieved one at a time, rerunning the group algorithm for each: first those that would violate a budget, then
@@ -13,17 +13,14 @@ Where counting the members gives the same answer, units stay and the group algor
 Source: kube-scheduler 1.36.2 framework/preemption, schedule_one_podgroup.go; KEP-5710.
 """
 
-from bisect import insort
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial, reduce
-from math import inf
 from typing import TYPE_CHECKING
 
 import numpy as np
 
 from ....models.extensions import ACTIVE
-from ...cycle.group_victims import VictimUnit
 from ...cycle.preemption import (
     EVICTION_LIMIT_MESSAGE,
     POLICY_NEVER_MESSAGE,
@@ -33,89 +30,25 @@ from ...cycle.runtime import framework_for
 from ...definitions import names, rights
 from ...definitions.default_plugins import POST_FILTER
 from ...definitions.status import Code, Status
-from ...index.caches import Dependency, cached
 from ...rules.affinity_groups import matching_term_groups
-from ...rules.groups import Group, group_of, groups
-from ...state.nominations import pod_priorities
+from ...rules.groups import groups
 from ..attempt import assume_on_plugins, try_placement
+from ..evictable import shared_by_preemptors
 from ..member_counts import surely_fit
 from ..member_kinds import Kind, kinds_of
 from ..placement import PodGroupInfo, whole_cluster
 from ..preemption import NO_PLUGIN, ClusterDryRun, is_local, why_evictions_are_ruled_out
 from .attempt import group_cannot_end_in_error, group_fits, with_members_in_flight
+from .compiled_reprieve import reprieve_by_loop
 from .equivalent_members import EquivalentMembers
 from .messages import NO_VICTIMS, NOT_WITH_CONSTRAINTS, UNSCHEDULABLE
+from .reprieve_order import ReprieveOrder
 
 if TYPE_CHECKING:
     from ...cycle.pdb_tracker import PdbTracker
-    from ...definitions.arrays import Bools, Ints
-    from ...index.cluster import Cluster
+    from ...definitions.arrays import Bools
     from ...state.state import State
     from .variant import V1_36
-
-
-def units_of(cluster: "Cluster", state: "State", below: float = inf) -> list[VictimUnit]:
-    """Return the units on nodes that are below a priority: the most important first, then in input order.
-
-    A whole group has its own priority, 0 if it states none, and starts when its first pod does; its pods are
-    in the order in which they are found: by node, then by arrival.
-    """
-    single_units, single_pods = _single_units(cluster)
-    is_listed = (state.node_of >= 0) & (pod_priorities(cluster) < below)
-    units = [single_units[k] for k in np.flatnonzero(is_listed[single_pods]).tolist()]
-    for group in (
-        group for group in groups(cluster) if group.evicted_whole and (group.priority or 0) < below
-    ):
-        nodes = np.unique(state.node_of[list(group.members)])
-        members = set(group.members)
-        if pods := [j for n in nodes[nodes >= 0].tolist() for j in state.pods_on(n) if j in members]:
-            insort(
-                units,
-                _unit(cluster, pods, group.priority or 0, group),
-                key=lambda unit: (unit.rank, min(unit.pods)),
-            )
-    return units
-
-
-@cached(Dependency.STRUCTURE | Dependency.START_TIMES, any_queue=True)
-def _single_units(cluster: "Cluster") -> tuple[list[VictimUnit], "Ints"]:
-    """Return the units of the pods that are evicted by themselves, most important first, and these pods."""
-    pods = ((info, group_of(cluster, info.index)) for info in cluster.pods)
-    units = [
-        _unit(cluster, [info.index], info.priority, group)
-        for info, group in pods
-        if not (group and group.evicted_whole)
-    ]
-    units.sort(key=lambda unit: unit.rank)
-    return units, np.array([unit.pods[0] for unit in units], dtype=np.int64)
-
-
-def _unit(cluster: "Cluster", pods: Sequence[int], priority: int, group: Group | None) -> VictimUnit:
-    return VictimUnit(tuple(pods), priority, grouped=group is not None, start=cluster.pods[pods[0]].start)
-
-
-def breaking(units: Sequence[VictimUnit], pdb_tracker: "PdbTracker") -> frozenset[int]:
-    """Return the indices of the units whose eviction would violate a PDB if all were evicted in order.
-
-    As upstream, charging stops at a pod's first exhausted PDB, and a unit's later pods are then not charged.
-    """
-    remaining = list(pdb_tracker.allowed)
-    violating = set()
-    for position, unit in enumerate(units if remaining else ()):
-        for j in unit.pods:
-            if _breaks(pdb_tracker, remaining, j):
-                violating.add(position)
-                break
-    return frozenset(violating)
-
-
-def _breaks(pdb_tracker: "PdbTracker", remaining: list[int], j: int) -> bool:
-    """Charge pod j to its budgets (`remaining`, modified); return whether one of them is exhausted."""
-    for b in pdb_tracker.budgets_to_charge(j):
-        if remaining[b] <= 0:
-            return True
-        remaining[b] -= 1
-    return False
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -154,17 +87,21 @@ def find_victims(
     priority = info.group.priority or 0
     if priority <= cluster.lowest_priority and not groups(cluster):  # listing the units is slow
         return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
-    lower_priority_units = units_of(cluster, state, priority)
-    if not lower_priority_units:
+    order = shared_by_preemptors(ReprieveOrder, state, priority, pdb_tracker)
+    if not order.lower.lower_priority_pods.size:
         return PreemptionResult(Code.UNRESOLVABLE, NO_VICTIMS)
     # The members have left the queue (they are *in flight*), so their nominations reserve no resources.
     trial = with_members_in_flight(state, info)
     kinds = kinds_of(variant, trial, info)
+    compiled = reprieve_by_loop(variant, trial, info, kinds, order) if kinds else None
+    if compiled and compiled.fits:
+        return _evicting(compiled.victims, order, pdb_tracker)
+    if compiled and not order.lower.protected_pods:
+        return PreemptionResult(Code.UNSCHEDULABLE, variant.no_placement_message(info, 1, UNSCHEDULABLE), 1)
     nodes = None if variant.states else _nodes_that_matter(variant, trial, info, kinds or ())
-    run = ClusterDryRun(state, trial, lower_priority_units, priority, pdb_tracker, nodes)
+    run, violating = ClusterDryRun(state, trial, order.lower, nodes), order.violating
     everywhere = whole_cluster(cluster)
     attempt = partial(try_placement, variant, trial, info, everywhere, pdb_tracker, post_filter=False)
-    violating = breaking(run.units, pdb_tracker)
     if kinds:
         is_sure = run.remove_until(violating, partial(surely_fit, variant, trial, info, kinds))
     else:
@@ -190,7 +127,12 @@ def find_victims(
 
     members = EquivalentMembers(variant, trial, info, kinds, pdb_tracker, fits) if kinds else None
     victims = run.reprieve(violating, lambda unit: members.fit_beside(unit.pods) if members else fits())
-    tries = 1 + len(run.units)  # once without all units, then once for each
+    return _evicting(victims, order, pdb_tracker)
+
+
+def _evicting(victims: tuple[int, ...], order: ReprieveOrder, pdb_tracker: "PdbTracker") -> PreemptionResult:
+    """Return the result for a group that fits without its victims."""
+    tries = 1 + len(order.lower.units)  # once without all units, then once for each
     if not pdb_tracker.within_limits(victims):
         return PreemptionResult(Code.UNSCHEDULABLE, EVICTION_LIMIT_MESSAGE, tries)
     return PreemptionResult(Code.SUCCESS, "", tries, victims)

@@ -4,21 +4,26 @@ from collections import Counter
 from dataclasses import replace
 from itertools import chain
 from random import Random
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
+from support.builders import core
+from support.builders.core import budget, group, node, pod
 from support.builders.lifecycle import cluster
 from support.generators.families import TINY, cluster_or_skip
 from support.paths import DATA
+from support.sweeps import seeds
 
 from kubestow.framework.cycle.capacity_dry_runs import CapacityDryRuns
 from kubestow.framework.cycle.cycle import apply, schedule_one
 from kubestow.framework.cycle.dry_runs import inputs_of
 from kubestow.framework.cycle.pdb_tracker import PdbTracker
 from kubestow.framework.cycle.runtime import framework_for
-from kubestow.framework.loops import active, node_ranks
+from kubestow.framework.loops import active, group_reprieve, node_ranks
 from kubestow.framework.plugins.base import NodeCapacity
 from kubestow.framework.runs.greedy import run_to_quiescence
+from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.state.state import State
 from kubestow.instances.manifests import load_snapshot
 from kubestow.models.kubernetes.config import KubeSchedulerConfiguration
@@ -133,7 +138,7 @@ def uneven_round(seed):
     rng = Random(seed)
     names = [f"n{k}" for k in rng.sample(range(100), 14)]
     pods = [random_replicas(rng, f"app{k}", rng.sample(names, 8) if k < 4 else ()) for k in range(9)]
-    budget = {
+    pdb = {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": {"name": "app0"},
@@ -145,9 +150,46 @@ def uneven_round(seed):
         {"apiVersion": "v1", "kind": "Service", "metadata": {"name": app}, "spec": {"selector": {"app": app}}}
         for app in ("app0", "app1", "app2", "app4", "app5")
     ]
-    snapshot = cluster(*(random_node(rng, name) for name in names), *chain(*pods), budget, *services)
+    snapshot = cluster(*(random_node(rng, name) for name in names), *chain(*pods), pdb, *services)
     version = KubeVersion.parse(rng.choice(("1.34", "1.36")))
     return replace(snapshot, configuration=random_configuration(rng), kube_version=version)
+
+
+def random_gang(rng, name, node_names):
+    """Return a gang of up to three roles that differ in their requests and nodes, in any order."""
+    roles = []
+    for size in rng.sample([1, rng.randint(2, 6), rng.choice([0, 0, 2])], 3):
+        roles += [(amounts(rng, 1), rng.choice([{}, {}, {}, {"pool": "a"}, {"pool": "b"}]))] * size
+    if rng.random() < 0.3:
+        rng.shuffle(roles)
+    priority = rng.choice([0, 6, 10, 10])
+    objects = [group(name, gang=max(1, len(roles) - rng.choice([0, 0, 0, 1, 3])), priority=priority)]
+    for k, (requests, selector) in enumerate(roles):
+        member = pod(f"{name}{k}").member(name).req(requests).select(**selector).priority(priority)
+        if rng.random() < 0.02:
+            member = member.prefer_anti(50, "hostname", {"app": "low"})
+        objects.append(member.nominated(rng.choice(node_names)) if rng.random() < 0.1 else member)
+    return objects
+
+
+def gang_round(seed, release="1.36"):
+    """Return gangs that compete for resources on full nodes, with PDBs, guards and whole running groups."""
+    rng = Random(seed)
+    names = [f"n{k}" for k in rng.sample(range(100), rng.randint(4, 10))]
+    objects = [budget("low", {"app": "low"}, allowed=rng.randint(0, 3))]
+    objects += [group(name, gang=1, priority=rng.choice([-5, 3]), whole=True) for name in "uv"]
+    for name in names:
+        size = {"cpu": rng.choice("345"), "memory": rng.choice(["6Gi", "9Gi"]), "pods": rng.choice([7, 20])}
+        storage = {"ephemeral-storage": "40Gi", GPU: rng.choice("248")}
+        objects.append(node(name, **size).offer(storage).label(pool=rng.choice("ab")))
+        for number in range(rng.randint(3, 7)):
+            running = pod(f"{name}-{number}").req(amounts(rng, 1)).started(rng.randint(0, 9)).on(name)
+            running = running.priority(rng.choice([-5, -5, 3, 7])).label(app=rng.choice(["low", "old"]))
+            variations = [running.member(rng.choice("uv")), running.guard(50), running.terminating()]
+            objects.append(rng.choices([running, *variations], [40, 4, 2 * (seed % 3 == 0), 1])[0])
+    objects.append(pod("lone").req(cpu="1").priority(rng.choice([5, 10])).nominated(rng.choice(names)))
+    objects += [random_gang(rng, name, names) for name in "ghklm"]
+    return replace(core.cluster(*objects, release=release), configuration=random_configuration(rng))
 
 
 def cycles_of(index):
@@ -208,6 +250,41 @@ def test_greedy_is_equal_on_each_family(generate, seed, with_and_without):
     assert with_loops == without
 
 
+@pytest.mark.parametrize("release", ["1.36", "1.37"])
+@pytest.mark.parametrize("seed", seeds(25, 500))
+def test_gangs_preempt_as_in_the_plain_algorithm(seed, release, loops, monkeypatch):
+    def outcome():
+        index = cluster_or_skip(gang_round(seed, release))
+        return steps_of(index), trace_cluster(index)
+
+    monkeypatch.setattr(active, "MIN_NODES", 0)
+    monkeypatch.setattr(active, "_installed", [loops])
+    monkeypatch.setattr("kubestow.framework.state.state._MIN_BULK_REMOVALS", 2)
+    with_shortcuts = outcome()
+    monkeypatch.setattr(active, "_installed", [])
+    monkeypatch.setattr("kubestow.framework.state.state._MIN_BULK_REMOVALS", 10**9)
+    monkeypatch.setattr("kubestow.framework.workload.evictable._latest", lambda _: {})
+    monkeypatch.setattr("kubestow.framework.workload.v1_36.preemption.kinds_of", lambda *_: None)
+    assert with_shortcuts == outcome()
+
+
+def test_gang_rounds_reach_every_result_of_the_reprieve_loop(monkeypatch):
+    results = Counter()
+
+    def reprieve_units(*arguments):
+        results[result := group_reprieve.reprieve_units(*arguments)] += 1
+        return result
+
+    monkeypatch.setattr(active, "MIN_NODES", 0)
+    monkeypatch.setattr(active, "_installed", [active.INTERPRETED._replace(reprieve_units=reprieve_units)])
+    try_leaders = Mock(wraps=group_reprieve._try_leaders)  # noqa: SLF001
+    monkeypatch.setattr(group_reprieve, "_try_leaders", try_leaders)
+    for seed in range(25):
+        steps_of(cluster_or_skip(gang_round(seed)))
+    assert set(results) == {group_reprieve.FITS, group_reprieve.DOES_NOT_FIT, group_reprieve.NEEDS_SCORES}
+    assert try_leaders.call_count > results.total()
+
+
 def test_uneven_rounds_call_every_loop(monkeypatch):
     calls = Counter()
 
@@ -222,6 +299,7 @@ def test_uneven_rounds_call_every_loop(monkeypatch):
     monkeypatch.setattr(active, "_installed", [active.Loops._make(map(counting, active.INTERPRETED))])
     for seed in range(3):
         cycles_of(cluster_or_skip(uneven_round(seed)))
+    steps_of(cluster_or_skip(gang_round(0)))
     assert set(calls) == set(active.INTERPRETED)
 
 
@@ -233,6 +311,15 @@ def test_greedy_loads_the_loops_only_for_a_long_round(min_cycles, n_loads, monke
     monkeypatch.setattr(compiler, "install_cycle_loops", lambda: loads.append(True))
     greedy_outcome(cluster_or_skip(uneven_round(0)))
     assert len(loads) == n_loads
+
+
+def test_greedy_loads_the_loops_for_few_pods_in_many_gangs(monkeypatch):
+    index = cluster_or_skip(gang_round(0))
+    monkeypatch.setattr(cycle_loops, "MIN_NODES", 0)
+    monkeypatch.setattr(cycle_loops, "_MIN_CYCLES", len(index.pending) + 20)
+    monkeypatch.setattr(compiler, "install_cycle_loops", install := Mock())
+    greedy_outcome(index)
+    install.assert_called_once()
 
 
 def test_loops_are_not_installed_if_one_is_missing_from_the_cache(monkeypatch):

@@ -10,6 +10,7 @@ from support.sweeps import seeds
 
 from kubestow.framework.build import build_cluster
 from kubestow.framework.definitions.releases import RELEASES
+from kubestow.framework.loops import active
 from kubestow.framework.runs.greedy import run_to_quiescence
 from kubestow.framework.runs.trace import trace_cluster
 from kubestow.framework.workload import attempt, member_counts
@@ -74,7 +75,12 @@ def outcome_of(snapshot):
 def test_greedy_equals_the_plain_algorithm(seed, release, monkeypatch):
     snapshot = cluster(*random_round(Random(f"{release} {seed}")), release=release)
     monkeypatch.setattr("kubestow.framework.workload.preemption._FIRST_REMOVALS", 1)  # these rounds are small
+    monkeypatch.setattr("kubestow.framework.state.state._MIN_BULK_REMOVALS", 2)
+    monkeypatch.setattr(active, "MIN_NODES", 0)
+    monkeypatch.setattr(active, "_installed", [active.INTERPRETED] * (seed % 2))
     with_shortcuts = outcome_of(snapshot)
+    monkeypatch.setattr("kubestow.framework.state.state._MIN_BULK_REMOVALS", 10**9)
+    monkeypatch.setattr("kubestow.framework.workload.evictable._latest", lambda _: {})
     monkeypatch.setattr("kubestow.framework.workload.preemption.ClusterDryRun.spare_unless", lambda *_: None)
     monkeypatch.setattr(member_counts, "kinds_of", lambda *_: None)
     for shortcut in ("kinds_of", "_nodes_that_matter", "group_cannot_end_in_error"):

@@ -24,7 +24,7 @@ from kubestow.framework.workload.v1_36.attempt import (
     group_fits,
     with_members_in_flight,
 )
-from kubestow.framework.workload.v1_36.preemption import breaking, units_of
+from kubestow.framework.workload.v1_36.reprieve_order import breaking, units_of
 from kubestow.framework.workload.variant_selection import variant_for
 from kubestow.solver.api import solve_greedy
 
