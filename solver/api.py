@@ -8,6 +8,7 @@ is no plan, so the interrupt is raised. A second Ctrl-C is raised immediately.
 
 from __future__ import annotations
 
+from math import inf
 from typing import TYPE_CHECKING
 
 from ..models.progress import ignore_progress
@@ -98,13 +99,15 @@ def solve_greedy_round(
     watch: ProgressListener = ignore_progress,
     waited: float = 0.0,
     like: Cluster | None = None,
-    time_limit: float = SolveOptions.time_limit,
+    time_limit: float | None = None,
 ) -> SolvedRound:
     """Run the greedy baseline as `solve_greedy` does, also returning the cluster and final state.
 
-    It always finishes. If that will be after `time_limit`, the progress line says so.
+    It always finishes. If that will be after a given `time_limit`, the progress line says so.
     """
-    options = SolveOptions(prefer=prefer, time_limit=time_limit)
+    options = SolveOptions(
+        prefer=prefer, time_limit=time_limit or SolveOptions.time_limit, outer_time_limit=time_limit or inf
+    )
     with RoundRun(snapshot, options, watch, waited, like=like) as round_:
         return round_.greedy()
 

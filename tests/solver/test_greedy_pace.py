@@ -41,6 +41,20 @@ def test_short_limit_is_announced_while_greedy_runs(limit, remarks):
     assert not any("limit" in text for text in BACKGROUND_WORK)
 
 
+def test_greedy_without_a_limit_recommends_none():
+    now, seen = [0.0], set()
+
+    def minute_per_pod(phase, done=0, total=0):
+        now[0] = max(now[0], 60.0 * done * phase.startswith("greedy, pass 1"))
+        seen.update(text for text in BACKGROUND_WORK if "limit" in text)
+
+    with use_clock(lambda: now[0]):
+        plan = api.solve_greedy_round(TEN_PODS, watch=minute_per_pod).plan
+    assert len(plan.placed()) == 10
+    assert not seen
+    assert not any("limit" in note for note in plan.notes)
+
+
 def test_remark_counts_the_output_after_greedy_and_agrees_with_the_note():
     """Indexing takes 8 s and greedy 3 s, which is within the limit. The output is not."""
     now, seen = [0.0], set()
