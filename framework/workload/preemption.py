@@ -34,14 +34,13 @@ from ..cycle.reprieve_order import violating
 from ..cycle.runtime import framework_for
 from ..definitions.names import BUILT_IN
 from ..index.affinity import PodTerms
-from ..rules.affinity_groups import matching_term_groups
+from ..plugins.base import Scope
 from ..rules.composites import Composite
 from ..rules.groups import Group
 from ..rules.queue_preemption import preempts_by_priority
 from ..rules.spread import hard_constraints
 from ..state.nominations import pod_priorities
 from .evictable import Evictable, shared_by_preemptors
-from .member_kinds import is_excluded_by
 from .placement import Assignment, PodGroupInfo
 from .variants import WorkloadCycleVariant
 
@@ -125,24 +124,27 @@ def find_victims(
         message = f"pod group preemption: {status.message}"
         return GuardedMessage(message) if isinstance(status, Guarded) else message
     are_members_local = all(is_local(cluster, i) for i in assignment)
-    if _only_own_nodes_matter(variant, run.trial, assignment):
-        matters = np.isin(state.node_of, list(assignment.values()))
-        matters[list(info.scheduled)] = True
-        for i, *_ in info.pod_sets:
-            if matching_term_groups(cluster, "required_anti_affinity", i):
-                anti_affine = (j for j in lower.pods.tolist() if pods[j].terms.required_anti_affinity)
-                matters[[j for j in anti_affine if is_excluded_by(cluster, i, j)]] = True
+    matters = _pods_that_matter(state, info, assignment)
+    # A member holds its nomination until it first passes, so a check can change the next one's result.
+    is_nominated = any(i in run.trial.nominated for i in assignment)
+    all_have_passed = matters is not None and not is_nominated and _all_pass(variant, run.trial, assignment)
+    if matters is not None and all_have_passed:
         run.spare_unless(matters)
 
     def may_stay(unit: VictimUnit) -> bool:
+        nonlocal all_have_passed
         if any(_is_in_other_domain(cluster, state, info.group, j, assignment) for j in unit.pods):
             return False
+        if matters is not None and all_have_passed and not any(map(matters.item, unit.pods)):
+            return True
         # If all filters are node-local, only the members on the unit's nodes need another check.
         nodes = {int(state.node_of[j]) for j in unit.pods}
         has_no_terms = all(pods[j].terms == PodTerms() for j in unit.pods)
         only_same_node = are_members_local and has_no_terms
         members = {i: n for i, n in assignment.items() if n in nodes or not only_same_node}
-        return _all_pass(variant, run.trial, members)
+        passes = _all_pass(variant, run.trial, members)
+        all_have_passed |= passes and len(members) == len(assignment)
+        return passes
 
     victims = run.reprieve(violating_units, may_stay)
     if not pdb_tracker.within_limits(victims):
@@ -164,20 +166,26 @@ def _potential_victims(
     return lower, violating_pods, frozenset(positions.tolist())
 
 
-def _only_own_nodes_matter(variant: WorkloadCycleVariant, trial: "State", assignment: Assignment) -> bool:
-    """Whether the members pass on their nodes, and other nodes' pods can change that only by anti-affinity.
+def _pods_that_matter(state: "State", info: PodGroupInfo, assignment: Assignment) -> "Bools | None":
+    """Return the pods that can keep the members from their nodes (bool[P]); None if any may.
 
-    A dry run frees no device, so those pods do not matter to the members' claims either.
+    They are on these nodes, or a filter that reads other nodes counts them. A dry run frees no device, so
+    other pods do not matter to the members' claims.
     """
-    cluster = trial.cluster
-    if all(is_local(cluster, i) for i in assignment) and any(i in trial.nominated for i in assignment):
-        return False  # such members are checked node by node, and hold their nominations until then
-    return (
-        trial.quotas is None
-        and all(map(BUILT_IN.issuperset, cluster.profile(next(iter(assignment))).points.values()))
-        and all(is_local(cluster, i, ignoring_claims=True) for i in assignment)
-        and _all_pass(variant, trial, assignment)
-    )
+    cluster = state.cluster
+    points = cluster.profile(next(iter(assignment))).points
+    if state.quotas is not None or not all(map(BUILT_IN.issuperset, points.values())):
+        return None
+    matters: Bools = np.isin(state.node_of, list(assignment.values()))
+    matters[list(info.scheduled)] = True
+    for i in {cluster.pods[i].cls: i for i in assignment}.values():
+        framework = framework_for(cluster, i)
+        if (cycle := framework.pre_filter(state, i)).rejected is not None:
+            return None
+        for plugin, data in cycle.active_filters:
+            if plugin.scope is Scope.CLUSTER and (relevant := framework.relevant_pods(plugin, data, i)):
+                matters[relevant.pods] = True
+    return matters
 
 
 def why_evictions_are_ruled_out(cluster: "Cluster", state: "State", info: PodGroupInfo) -> str:
@@ -263,12 +271,11 @@ class ClusterDryRun:
         return tuple(j for k in self._candidates for j in self.units[k].pods if self.trial.node_of[j] < 0)
 
 
-def is_local(cluster: "Cluster", i: int, *, ignoring_claims: bool = False) -> bool:
+def is_local(cluster: "Cluster", i: int) -> bool:
     """Whether the filters for pod i depend only on the pods of its own node."""
     spec = cluster.pods[i].pod.spec
     has_affinity = cluster.pods[i].terms != PodTerms()
-    has_claims = spec.resource_claims and not ignoring_claims
-    return not (hard_constraints(cluster, i) or spec.volumes or has_claims or has_affinity)
+    return not (hard_constraints(cluster, i) or spec.volumes or spec.resource_claims or has_affinity)
 
 
 def _all_pass(variant: WorkloadCycleVariant, trial: "State", members: Assignment) -> bool:

@@ -25,6 +25,9 @@ def random_rule(rng, app):
         lambda each: each.anti("hostname", other),
         lambda each: each.anti("zone", other),
         lambda each: each.prefer_anti(50, "zone", other),
+        lambda each: each.spread("zone", select=other),
+        lambda each: each.affinity("zone", other),
+        lambda each: each.disk("shared"),
         lambda each: each.select(zone="z0"),
     ]
     return rng.choice(rules) if rng.random() < 0.3 else lambda each: each
@@ -40,11 +43,12 @@ def random_gang(rng, name, node_names):
         rng.shuffle(roles)
     priority, keys = rng.choice([0, 5, 10, 10]), rng.choice([[], ["rack"]])
     objects = [group(name, *keys, gang=max(1, len(roles) - rng.choice([0, 0, 1, 3])), priority=priority)]
+    nominated_share = rng.choice([0, 0, 0.03, 0.5])
     for k, (requests, n_devices, with_rule) in enumerate(roles):
         key = f"{name}{k}"
         member = pod_with_claims(key, key) if n_devices else pod(key)
         member = with_rule(member.member(name).req(**requests).priority(priority).label(app=name))
-        objects.append(member.nominated(rng.choice(node_names)) if rng.random() < 0.03 else member)
+        objects.append(member.nominated(rng.choice(node_names)) if rng.random() < nominated_share else member)
         objects += [claim(key, request("r", count=n_devices))] if n_devices else []
     return objects
 
@@ -71,7 +75,7 @@ def outcome_of(snapshot):
 
 
 @pytest.mark.parametrize("release", RELEASES)
-@pytest.mark.parametrize("seed", seeds(10, 100))
+@pytest.mark.parametrize("seed", seeds(10, 200))
 def test_greedy_equals_the_plain_algorithm(seed, release, monkeypatch):
     snapshot = cluster(*random_round(Random(f"{release} {seed}")), release=release)
     monkeypatch.setattr("kubestow.framework.workload.preemption._FIRST_REMOVALS", 1)  # these rounds are small
@@ -81,7 +85,7 @@ def test_greedy_equals_the_plain_algorithm(seed, release, monkeypatch):
     with_shortcuts = outcome_of(snapshot)
     monkeypatch.setattr("kubestow.framework.state.state._MIN_BULK_REMOVALS", 10**9)
     monkeypatch.setattr("kubestow.framework.workload.evictable._latest", lambda _: {})
-    monkeypatch.setattr("kubestow.framework.workload.preemption.ClusterDryRun.spare_unless", lambda *_: None)
+    monkeypatch.setattr("kubestow.framework.workload.preemption._pods_that_matter", lambda *_: None)
     monkeypatch.setattr(member_counts, "kinds_of", lambda *_: None)
     for shortcut in ("kinds_of", "_nodes_that_matter", "group_cannot_end_in_error"):
         monkeypatch.setattr(preemption, shortcut, lambda *_: None)
@@ -103,4 +107,27 @@ def test_more_nodes_take_no_more_member_cycles(release, keys, is_full, monkeypat
         return find_node.call_count
 
     monkeypatch.setattr(attempt, "find_node", find_node := Mock(wraps=attempt.find_node))
+    assert count_cycles(40) == count_cycles(8)
+
+
+@pytest.mark.parametrize(
+    "with_rule",
+    [
+        pytest.param(lambda each: each.anti("hostname"), id="anti-affinity"),
+        pytest.param(lambda each: each.prefer_anti(50, "hostname", {"app": "g"}), id="preferred term"),
+        pytest.param(lambda each: each.spread("hostname"), id="spread"),
+    ],
+)
+def test_members_with_rules_are_not_checked_for_unrelated_victims_in_1_37(with_rule, monkeypatch):
+    def count_cycles(n_nodes):
+        nodes = [node(f"n{k}", cpu="4") for k in range(n_nodes)]
+        running = [pod(f"v{k}").req(cpu="4").on(f"n{k}") for k in range(n_nodes)]
+        members = with_rule(pod("worker").req(cpu="2").label(app="g").member("g").priority(9)).times(3)
+        find_node.reset_mock()
+        snapshot = cluster(nodes, running, group("g", gang=3, priority=9), members, release="1.37")
+        assert len(run_to_quiescence(build_cluster(snapshot)).node_of_new) == 3
+        return find_node.call_count
+
+    find_node = Mock(wraps=attempt.find_node)
+    monkeypatch.setattr("kubestow.framework.workload.preemption.find_node", find_node)
     assert count_cycles(40) == count_cycles(8)
