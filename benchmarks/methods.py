@@ -48,7 +48,7 @@ HEADINGS = {
 
 GIB = 2**30
 MAX_MEMORY = 10 * GIB
-"""The address space limit of each method. A larger model is reported as "out of memory"."""
+"""The address space that each method may add. A larger model is reported as "out of memory"."""
 
 MAX_PAIRS = 5_000_000
 """Above this many pod-node pairs, the Boolean model needs gigabytes before its search starts."""
@@ -143,7 +143,9 @@ def _solve_in_child(
     connection: Connection, method: str, snapshot: Snapshot, seconds: float, workers: int
 ) -> None:
     """Send the fields of a `Result` to the parent process, or the traceback as a string."""
-    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY, MAX_MEMORY))
+    with open("/proc/self/statm") as file:
+        limit = int(file.read().split()[0]) * resource.getpagesize() + MAX_MEMORY
+    resource.setrlimit(resource.RLIMIT_AS, (limit, limit))
     start = time.monotonic()
     try:
         result = _solve_with(method, snapshot, seconds, workers)
