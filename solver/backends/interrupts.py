@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import _thread
+import weakref
 from contextvars import copy_context
 from typing import TYPE_CHECKING, TypeVar
 
@@ -46,6 +47,8 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
     interrupted = False
     done.acquire()
     _thread.start_new_thread(copy_context().run, (target,))
+    running_target = weakref.ref(target)
+    del target  # now only the thread holds it
     while True:
         try:
             with allowing_interrupts():
@@ -53,6 +56,8 @@ def run_interruptibly(work: Callable[[], T], stop: Callable[[], None]) -> tuple[
                     # Poll, because a signal delivered to another thread does not wake this one.
                     if not done.acquire(timeout=POLL_SECONDS) and is_cancelled():
                         stop()
+                    if running_target() is None and not (results or errors):
+                        raise MemoryError("a thread ended before it could begin its work")
             break
         except KeyboardInterrupt:
             interrupted = True

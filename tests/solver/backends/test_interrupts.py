@@ -20,6 +20,13 @@ def test_error_is_raised_in_calling_thread():
         run_interruptibly(fail, lambda: None)
 
 
+def test_thread_that_never_runs_raises_instead_of_hanging(monkeypatch):
+    """Without memory for its first frame, a started thread ends without running any Python code."""
+    monkeypatch.setattr("_thread.start_new_thread", lambda *_: None)
+    with pytest.raises(MemoryError):
+        run_interruptibly(lambda: 7, lambda: None)
+
+
 def output_of(script):
     """Run a script in a separate process, so that its signals reach no other test; return its lines."""
     run = subprocess.run([sys.executable, "-c", script], capture_output=True, text=True, check=True)
