@@ -526,7 +526,7 @@ class Framework:
         return scores
 
     def competes_for_resources_only(self, state: "State", i: int) -> bool:
-        """Whether the pods of a state, or any part of them, keep pod i from a node only by its resources."""
+        """Whether other pods affect pod i's filters only through resources, also after some are removed."""
         cycle = self.pre_filter(state, i)
         return (
             self._has_only_built_in_plugins

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
     from ..index.quota_charges import Amounts
 
 _MIN_BULK_REMOVALS: Final = 32
-"""Fewer pods are removed faster one by one than with array operations."""
+"""Fewer pods are removed one by one, since the array operations pass over all pods of the cluster."""
 
 _versions = count(1)
 
@@ -245,16 +245,16 @@ class State:
             for row, column in zip(totals, amounts[indices].T, strict=True):
                 np.subtract.at(row, nodes, column)
         self.pod_count -= np.bincount(nodes, minlength=cluster.n_nodes)
-        for i in indices[
-            np.isin(cluster.count_class_of[indices], list(self._counters.keys_by_class))
-        ].tolist():
+        is_counted = np.isin(cluster.count_class_of[indices], list(self._counters.keys_by_class))
+        for i in indices[is_counted].tolist():
             alive_by = 0 if self.terminating[i] else -1
             self._counters.change(cluster.pods[i].count_class, self.node_of.item(i), -1, alive_by)
-        for i in pods if self.quotas is not None or self.volumes is not None else ():
-            if self.quotas is not None:
+        if self.quotas is not None:
+            for i in pods:
                 self.quotas.remove(i)
-            if self.volumes is not None:
-                self.volumes.remove(i, self.node_of.item(i))
+        if self.volumes is not None:
+            for i, n in zip(pods, nodes.tolist(), strict=True):
+                self.volumes.remove(i, n)
         self.node_of[indices], self.terminating[indices] = -1, False
         is_on_node = (self.node_of >= 0).tobytes().__getitem__
         for n in np.unique(nodes).tolist():

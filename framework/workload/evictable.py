@@ -79,5 +79,5 @@ def _latest(cluster: "Cluster") -> dict[Hashable, Any]:
 @cached(Dependency.STRUCTURE)
 def _members_of_whole_groups(cluster: "Cluster") -> "Ints":
     """Return the pods that some release evicts with their group; their own priority may be any."""
-    whole = (group for group in groups(cluster) if group.evicted_whole or eviction_unit_of(cluster, group))
+    whole = (group for group in groups(cluster) if eviction_unit_of(cluster, group))
     return np.array([j for group in whole for j in group.members], dtype=np.int64)

@@ -168,7 +168,6 @@ def register(modules: Iterable[ModuleType]) -> None:
 
 
 @cache
-@cache
 def register_helpers(module: ModuleType) -> None:
     """Let the loops of the scheduling cycle inline the functions of a module."""
     for _, function in inspect.getmembers(module, inspect.isfunction):
