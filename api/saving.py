@@ -31,7 +31,13 @@ class Saved(NamedTuple):
 
 
 def save_snapshot(
-    source: str | Target, output: str, namespace: str, watch: ProgressListener, *, anonymise: bool
+    source: str | Target,
+    output: str,
+    namespace: str,
+    watch: ProgressListener,
+    *,
+    anonymise: bool,
+    force: bool = False,
 ) -> Saved:
     """Write the scheduling state of a live cluster or an instance, without secrets."""
     reader, anonymiser = None, Anonymiser()
@@ -45,7 +51,7 @@ def save_snapshot(
         else:
             objects = without_secrets(raw_objects(catalogue.locate(source), watch))
         items = anonymous(objects, anonymiser, watch) if anonymise else objects
-        writer = stack.enter_context(snapshot_file(output))
+        writer = stack.enter_context(snapshot_file(output, force=force))
         for item in items:
             writer.add(item)
     notes = anonymiser.notes if anonymise else ()

@@ -79,16 +79,16 @@ class JudgedSuite:
         known_content = known_text(known_after(self, accept_worse=accept_worse))
         content = self._new_suite_file()
         if content is None:
-            write_file(self.suite.known_file, known_content)
+            write_file(self.suite.known_file, known_content, force=True)
             return
         folder = Path(self.suite.file).parent
         try:
             folder.mkdir(parents=True, exist_ok=True)
         except OSError as error:
             raise KubestowError(f"{folder}: cannot be used as a folder: {error.strerror}") from None
-        with output_file(self.suite.file) as file:  # kept only if both files are written
+        with output_file(self.suite.file, force=True) as file:  # kept only if both files are written
             file.write_bytes(content)
-            write_file(self.suite.known_file, known_content)
+            write_file(self.suite.known_file, known_content, force=True)
 
     def _new_suite_file(self) -> bytes | None:
         """Return the content to write to the suite's file, or None if the file stays as it is."""

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from typing import TYPE_CHECKING, Any
 
@@ -31,8 +30,6 @@ from .printing import Printing, pod_names, printing
 from .stderr import log_solved, observed, status
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
-
     from ..models.kubernetes.kube_version import KubeVersion
     from ..models.snapshot import Snapshot
     from ..studies.external import ExternalScheduler
@@ -132,7 +129,7 @@ def compare(
         raise click.UsageError("--shrink cannot be combined with --against, --placements or --reschedule")
     reject_time_limit_without_shrink(cli_options)
     if shrink:
-        _require_new_output(shrink, instances)
+        _require_output_file(shrink)
     if reschedule and without_evictions:
         raise click.UsageError("--reschedule evicts no pod; remove --without-evictions")
     moves = moves_of(cli_options)
@@ -185,11 +182,11 @@ def compare(
         sys.exit(1)
 
 
-def _require_new_output(file: str, instances: Sequence[str]) -> None:
+def _require_output_file(file: str) -> None:
     from ..models.output_file import require_writable
 
-    if file == "-" or any(os.path.realpath(each) == os.path.realpath(file) for each in instances):
-        raise click.UsageError(f"--shrink: {file} is an input or a stream; name another file")
+    if file == "-":
+        raise click.UsageError("--shrink: - is a stream; name a file")
     require_writable(file)
 
 

@@ -52,8 +52,11 @@ Examples:
     show_default=True,
     help="Output file (.gz to compress), or `-` for standard output.",
 )
+@click.option("--force", is_flag=True, help="Let the output replace a file that is read.")
 @verbosity_options
-def take(file: str | None, namespace: str | None, anonymise: bool, output: str, **cli_options: Any) -> None:
+def take(
+    file: str | None, namespace: str | None, anonymise: bool, output: str, force: bool, **cli_options: Any
+) -> None:
     """Save a cluster's scheduling state to a file.
 
     Lists the resources that affect scheduling, with kubectl's credentials (docs/live.md). Exits with 1 if
@@ -67,7 +70,9 @@ def take(file: str | None, namespace: str | None, anonymise: bool, output: str, 
             raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")
     source = target_of(cli_options) if file is None else file
     with progress_display() as progress:
-        saved = save_snapshot(source, output, namespace or "", progress.watch, anonymise=anonymise)
+        saved = save_snapshot(
+            source, output, namespace or "", progress.watch, anonymise=anonymise, force=force
+        )
     status(f"{saved.objects} objects written")
     if saved.unserved:
         note(f"the cluster does not serve {', '.join(saved.unserved)}")

@@ -10,6 +10,7 @@ from shutil import copymode
 from typing import IO, TYPE_CHECKING, Final
 
 from .errors import KubestowError
+from .protected_inputs import record_output
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -28,6 +29,8 @@ class OutputFile:
     ----------
     path : str
         As the user named it.
+    force : bool
+        Whether it may replace a file that the current operation reads.
 
     Raises
     ------
@@ -37,11 +40,13 @@ class OutputFile:
         If standard output cannot be written; `BrokenPipeError` for a closed pipe.
     """
 
-    def __init__(self, path: str) -> None:
+    def __init__(self, path: str, *, force: bool = False) -> None:
         self._path = STANDARD_OUTPUT if path in _STDOUT_PATHS else path
         named = Path(path)
         self._target = Path(os.path.realpath(named))
         self._draft: Path | None = None
+        if not force and self._path != STANDARD_OUTPUT:
+            record_output(path)
         with self._write_errors():
             if self._path == STANDARD_OUTPUT:
                 sys.stdout.flush()
@@ -115,9 +120,9 @@ def require_writable(path: str) -> None:
 
 
 @contextmanager
-def output_file(path: str) -> Iterator[OutputFile]:
+def output_file(path: str, *, force: bool = False) -> Iterator[OutputFile]:
     """Open a file that is kept only if the block succeeds."""
-    file = OutputFile(path)
+    file = OutputFile(path, force=force)
     try:
         yield file
         file.commit()
@@ -126,7 +131,7 @@ def output_file(path: str) -> Iterator[OutputFile]:
         raise
 
 
-def write_file(path: str | Path, content: str | bytes) -> None:
+def write_file(path: str | Path, content: str | bytes, *, force: bool = False) -> None:
     """Replace a file with new content; after a failure or a crash, it has either the old or the new one.
 
     Raises
@@ -134,7 +139,7 @@ def write_file(path: str | Path, content: str | bytes) -> None:
     KubestowError
         If it cannot be written.
     """
-    with output_file(str(path)) as file:
+    with output_file(str(path), force=force) as file:
         file.write_bytes(content.encode() if isinstance(content, str) else content)
 
 

@@ -17,6 +17,7 @@ from uuid import uuid4
 from ..models.crash_sites import crash_message
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, Extension, attributed
+from ..models.protected_inputs import record_input
 from ..models.scoped import ScopedList
 from ..solver.engines.shipping import pack
 from ..solver.engines.source_files import SOURCES, Sources, importing_from, is_from_sources
@@ -111,6 +112,8 @@ def _import(reference: str, folder: str | Path) -> tuple[Callable[..., Any], Sou
     paths = {file.path for file in sources}
     sources = next((each for each in SOURCES if {file.path for file in each} == paths), sources)
     _retain(sources)
+    for file in sources:
+        record_input(file.path)
     importlib.invalidate_caches()
     sys.path.insert(0, location)
     try:

@@ -1,5 +1,6 @@
 """Connect to the cluster that kubectl's configuration selects, and read a snapshot."""
 
+import os
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from datetime import datetime
@@ -10,6 +11,7 @@ from ...models.errors import InputError
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.workload_kinds import WorkloadKind
 from ...models.progress import ProgressListener, ignore_progress
+from ...models.protected_inputs import record_input
 from ...models.snapshot import Snapshot
 from ..manifests import snapshot_of
 from ..parsing.files import read_files
@@ -62,6 +64,8 @@ def connected(target: Target) -> Iterator[Cluster]:
     KubestowError
         If kubectl does not start.
     """
+    for file in (target.kubeconfig or os.environ.get("KUBECONFIG") or "~/.kube/config").split(os.pathsep):
+        record_input(os.path.expanduser(file))
     name, server = _configured(target)
     # Behind some gateways many API servers share a host, and differ only in the path.
     path = urlsplit(server).path.strip("/")

@@ -14,6 +14,7 @@ from typing import IO, Final, NoReturn
 
 from ...models.errors import InputError, KubestowError
 from ...models.progress import ProgressListener, ignore_progress
+from ...models.protected_inputs import record_input
 from .archives import is_archive, is_manifest_name, read_archive
 from .compression import unpack
 
@@ -44,10 +45,12 @@ def read_files(
         if not str(path):
             raise KubestowError("an empty argument names no file or folder; the current folder is '.'")
         if str(path) == STANDARD_INPUT:
+            record_input("/dev/stdin")
             yield from _contents(STANDARD_INPUT, sys.stdin.buffer, 0, listener)
             continue
         for file in _expand(Path(path)):
             name = str(file) if file == Path(path) else MemberName(file)
+            record_input(file)
             try:
                 with file.open("rb") as stream:
                     yield from _contents(name, stream, os.fstat(stream.fileno()).st_size, listener)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from ...models.errors import InputError
 from ...models.inputs.scenario import SECOND
+from ...models.protected_inputs import record_input
 from .cells import Cell, Time
 from .table import Table
 
@@ -77,6 +78,7 @@ def parquet_folder(folder: Path, parts: Sequence[Path]) -> Table:
 
         digest = sha256()
         for part in parts:
+            record_input(part)
             with part.open("rb") as file:
                 digest.update(os.fsencode(part.relative_to(folder)) + file_digest(file, "sha256").digest())
         opened = partial(

@@ -26,6 +26,7 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.notes import Unmodelled
+from ...models.protected_inputs import record_input
 from ..parsing.packed_stream import PackedStream
 
 if TYPE_CHECKING:
@@ -187,6 +188,7 @@ def opened(path: Path) -> Iterator[BinaryIO]:
     InputError
         If that, or reading it, fails.
     """
+    record_input(path)
     try:
         with path.open("rb") as file:
             yield file

@@ -53,10 +53,10 @@ class SnapshotFile:
 
 
 @contextmanager
-def snapshot_file(path: str) -> Iterator[SnapshotFile]:
+def snapshot_file(path: str, *, force: bool = False) -> Iterator[SnapshotFile]:
     """Open a List that is kept only if the block succeeds; `-` is standard output.
 
-    Standard output receives nothing until the List is complete.
+    Standard output receives nothing until the List is complete. `force` lets it replace an input.
 
     Raises
     ------
@@ -66,7 +66,7 @@ def snapshot_file(path: str) -> Iterator[SnapshotFile]:
         If standard output cannot be written.
     """
     open_writer = _buffered_writer if path == STANDARD_OUTPUT else partial(compressing_writer, path)
-    with output_file(path) as file, open_writer(file) as write:
+    with output_file(path, force=force) as file, open_writer(file) as write:
         items = SnapshotFile(write)
         yield items
         items.close()

@@ -128,7 +128,7 @@ def test_compare_writes_nothing_if_greedy_is_optimal_or_the_file_is_its_input():
     Path("c.yaml").write_text(ks.cluster(TRAP[:3]).to_manifest())
     refusal = run("compare", "c.yaml", "--shrink=small.yaml", code=1).stderr
     assert refusal.endswith("was not shrunk for greedy: it is not behind the optimum\n")
-    assert "is an input" in run("compare", "c.yaml", "--shrink=./c.yaml", code=2).stderr
+    assert "is also an input" in run("compare", "c.yaml", "--shrink=./c.yaml", code=2).stderr
     assert [path.name for path in Path().iterdir()] == ["c.yaml"]
 
 
