@@ -68,7 +68,7 @@ Shell completion (also zsh_source and fish_source):
 Exit codes:
   0    success
   1    negative result, such as a regression or an impossible drain
-  2    invalid usage or input
+  2    invalid usage or input, or out of memory or disk space
   70   a bug in kubestow
   130  interrupted; the best plan so far is printed, if any
   141  output pipe closed, as in `kubestow solve | head -1`

@@ -24,7 +24,6 @@ from ..solver.timetable import Timetable
 from .advice import Advice
 from .arguments import require_integer, require_list, require_one_of, require_string
 from .clusters import Cluster, Instance, cluster_from, planner_cluster
-from .extension_blocks import ExtensionBlock, with_extensions
 from .notes import (
     conditions_for_answer,
     conditions_for_moves,
@@ -35,6 +34,7 @@ from .notes import (
     with_notes_and_conditions,
 )
 from .observer import observer, progress_arguments
+from .operations import operation
 from .results import made_from
 from .search import Search, search_options, with_search_keywords
 
@@ -53,11 +53,12 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from ..planners.diagnosis.drain_fixes.attempt import Attempt
     from ..solver.options import ProgressCallback
+    from .extension_blocks import ExtensionBlock
 
 MoveAnswer = TypeVar("MoveAnswer", "Drain", "Rebalance", "Consolidation")
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def suggest(
@@ -118,7 +119,7 @@ def suggest(
     return Advice(with_notes_and_conditions(answer, notes, conditions))
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def what_if(
@@ -168,7 +169,7 @@ def what_if(
     )
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def drain(
@@ -242,7 +243,7 @@ def drain(
     return _advice_on_running_pods(answer, cluster, timetable, snapshot)
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def rebalance(
@@ -308,7 +309,7 @@ def rebalance(
     return _applicable_advice(answer, cluster, timetable, cluster.notes)
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def provision(
@@ -368,7 +369,7 @@ def provision(
     )
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def consolidate(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import AbstractContextManager, ContextDecorator, ExitStack, contextmanager
 from functools import partial, wraps
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING, ParamSpec
 
 from ..models.errors import ExtensionError
 
@@ -13,7 +13,6 @@ if TYPE_CHECKING:
     from types import TracebackType
 
 P = ParamSpec("P")
-T = TypeVar("T")
 
 
 class ExtensionBlock(ContextDecorator, AbstractContextManager[None]):
@@ -54,20 +53,15 @@ def extension_block(register: Callable[P, Iterator[None]]) -> Callable[P, Extens
     return define
 
 
-def with_extensions(operation: Callable[P, T]) -> Callable[P, T]:
-    """Run an operation inside the blocks of its keyword argument `extensions`."""
-
-    @wraps(operation)
-    def run(*arguments: P.args, **keywords: P.kwargs) -> T:
-        blocks = keywords.get("extensions", ())
-        if not isinstance(blocks, list | tuple) or not all(isinstance(b, ExtensionBlock) for b in blocks):
-            raise ExtensionError(
-                "extensions: must be a list of results of ks.constraint, ks.tier and the like, "
-                f"such as [ks.constraint(MyFilter)], not {blocks!r}"
-            )
-        with ExitStack() as stack:
-            for block in blocks:
-                stack.enter_context(block.new_block())
-            return operation(*arguments, **keywords)
-
-    return run
+@contextmanager
+def registered_blocks(blocks: object) -> Iterator[None]:
+    """Enter the blocks of an operation's keyword argument `extensions`."""
+    if not isinstance(blocks, list | tuple) or not all(isinstance(b, ExtensionBlock) for b in blocks):
+        raise ExtensionError(
+            "extensions: must be a list of results of ks.constraint, ks.tier and the like, "
+            f"such as [ks.constraint(MyFilter)], not {blocks!r}"
+        )
+    with ExitStack() as stack:
+        for block in blocks:
+            stack.enter_context(block.new_block())
+        yield

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Final, TypeVar
 from weakref import WeakKeyDictionary
 
 import orjson
+from pydantic import BaseModel
 
 from ..models.errors import KubestowError
 from ..models.extensions import ACTIVE, Extension
@@ -76,6 +77,16 @@ class Result(Shown):
             else tuple(document.get("extensions", ()))
         )
 
+    @property
+    def interrupted(self) -> bool:
+        """Whether Ctrl-C ended the search early."""
+        document = self._document
+        return (
+            _is_interrupted(document)
+            if isinstance(document, BaseModel)
+            else bool(document.get("interrupted"))
+        )
+
     def _frame(self, rows: Iterable[Mapping[str, Any]]) -> Frame:
         """Return rows as a data frame, with a column for the extensions if there are any."""
         if extensions := "\n".join(self.extensions):
@@ -105,6 +116,12 @@ class Result(Shown):
         from ..reports.files.document import as_json
 
         return dict(orjson.loads(as_json(self.dump(), compact=True)))
+
+
+def _is_interrupted(model: BaseModel) -> bool:
+    """Whether a document, or a part such as its statistics or its optimal plan, is marked as interrupted."""
+    parts = (value for value in vars(model).values() if isinstance(value, BaseModel))
+    return bool(vars(model).get("interrupted")) or any(map(_is_interrupted, parts))
 
 
 R = TypeVar("R", bound=Result)

@@ -39,9 +39,9 @@ from .arguments import require_integer, require_string
 from .builders.pods import PodBuilder
 from .checks import with_defaults_and_priority
 from .clusters import Cluster, Instance, cluster_from, planner_cluster, release, weighted
-from .extension_blocks import ExtensionBlock, with_extensions
 from .notes import conditions_on, dict_with_notes, with_notes_and_conditions
 from .observer import observer, progress_arguments
+from .operations import operation
 from .results import Answer, Compared, Fitted, Pending, Solution, Traced, Upgraded, made_from
 from .search import Search, search_options, with_search_keywords
 
@@ -58,12 +58,13 @@ if TYPE_CHECKING:
     from ..solver.options import ProgressCallback, SolveOptions
     from ..solver.plans.outcome import SolvedRound
     from ..studies.external import ExternalScheduler, SchedulerFunction
+    from .extension_blocks import ExtensionBlock
 
 _PENDING_SECONDS: Final = 10.0
 """The default time limit of `pending`."""
 
 
-@with_extensions
+@operation
 @with_search_keywords
 def solve(
     instance: Instance,
@@ -132,7 +133,7 @@ def solve(
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
-@with_extensions
+@operation
 def greedy(
     instance: Instance,
     *,
@@ -217,7 +218,7 @@ def compare(
     extensions: Sequence[ExtensionBlock] = (),
     **search: Unpack[Search],
 ) -> Upgraded: ...
-@with_extensions
+@operation
 @with_search_keywords
 def compare(
     instance: Instance,
@@ -361,7 +362,7 @@ def _read_placements(snapshot: Snapshot, placements: object) -> Placements | Pla
     raise KubestowError("placements: must be a path, a mapping of pods to nodes, a Cluster or a Solution")
 
 
-@with_extensions
+@operation
 def trace(
     instance: Instance, *, progress: ProgressCallback | None = None, extensions: Sequence[ExtensionBlock] = ()
 ) -> Traced:
@@ -378,7 +379,7 @@ def trace(
     return Traced(dict_with_notes(document, notes, conditions), cluster.name)
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def why(
@@ -430,7 +431,7 @@ def why(
     return made_from(Answer(dict_with_notes(document, notes, conditions)), cluster)
 
 
-@with_extensions
+@operation
 @collecting_errors()
 def explain(
     instance: Instance,
@@ -479,7 +480,7 @@ def explain(
     return Answer(dict_with_notes(document, notes, conditions))
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def pending(
@@ -508,7 +509,7 @@ def pod_key(cluster: Cluster, pod: str, namespace: str | None = None) -> str:
     return full_name(cluster.snapshot, pod, namespace)
 
 
-@with_extensions
+@operation
 @collecting_errors()
 @with_search_keywords
 def fit(

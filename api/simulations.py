@@ -37,8 +37,8 @@ from ..simulation.summary import document_of
 from ..solver.failures import collecting_errors
 from .arguments import require_string
 from .clusters import Cluster, disabled_plugin_notes, release, weighted, with_release
-from .extension_blocks import ExtensionBlock, with_extensions
 from .notes import dict_with_notes, merged_conditions
+from .operations import operation
 from .results import Simulated
 from .search import search_options
 
@@ -49,11 +49,12 @@ if TYPE_CHECKING:
     from ..simulation.engine import Simulation
     from ..simulation.job_ledger import JobRecord
     from ..solver.options import SolveOptions
+    from .extension_blocks import ExtensionBlock
 
 Scheduler = str | Callable[[Snapshot], object]
 
 
-@with_extensions
+@operation
 @collecting_errors()
 def simulate(
     scenario: str | Path | Scenario,

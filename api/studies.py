@@ -14,6 +14,7 @@ from ..models.notes import Note
 from .arguments import require_list
 from .clusters import Cluster, cluster_from, weighted
 from .notes import with_notes_and_conditions
+from .operations import operation
 from .search import TYPES, Search, search_options, with_search_keywords
 from .study_results import Studied, StudiedFolder
 
@@ -118,6 +119,7 @@ class Study:
             f"{count(options.workers, 'worker')}, seed {options.seed}, prefer {options.prefer}"
         )
 
+    @operation
     def run(
         self, watch: Callable[[StudiedInstance], None] = lambda row: None, *, into: str | Path | None = None
     ) -> Studied:

@@ -20,14 +20,15 @@ from ..planners.check.answers import Finding
 from ..planners.check.documents import check_document, instance_of
 from ..reports.files.document import read_document
 from .clusters import QUOTAS_IGNORED, Instance, cluster_from, load
-from .extension_blocks import ExtensionBlock, with_extensions
 from .notes import dict_with_notes, recorded_conditions
+from .operations import operation
 from .results import ORIGINS, Checked, Result
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from ..models.snapshot import Snapshot
+    from .extension_blocks import ExtensionBlock
 
 
 def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
@@ -64,7 +65,7 @@ def load_arguments(name: str, document: Mapping[str, Any]) -> dict[str, Any]:
         ) from None
 
 
-@with_extensions
+@operation
 def check(
     result: Result | Mapping[str, Any] | str | Path,
     instance: Instance | None = None,

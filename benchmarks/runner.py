@@ -68,7 +68,6 @@ def _key(case: Case) -> str:
 def _run_in_process(spec: BenchSpec, case: Case) -> dict[str, Any]:
     context = multiprocessing.get_context("spawn")
     receiver, sender = context.Pipe(duplex=False)
-    # A pool's workers cannot start the child processes that solve independent components.
     process = context.Process(target=_measure_in_child, args=(sender, spec.name, dict(case)))
     process.start()
     sender.close()

@@ -97,7 +97,9 @@ class Cli(CommandGroup):
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run a command."""
-        with _exit_codes():
+        from ..api.operations import running_command
+
+        with _exit_codes(), running_command():
             result = super().invoke(ctx)
             # Flush now, so that a full disk or a closed pipe is known before Python ends.
             sys.stdout.flush()
@@ -178,8 +180,12 @@ def exit_interrupted() -> NoReturn:
 
 def _report_error(error: Exception) -> int:
     """Report an error and return its exit code."""
-    from ..models.errors import InternalError, KubestowError
+    from ..models.errors import InternalError, KubestowError, is_out_of_memory
 
+    if is_out_of_memory(error):
+        error.__traceback__ = error.__context__ = error.__cause__ = None  # their frames hold the memory
+        print_stderr("error: out of memory; raise the limit, or pass fewer --workers or a smaller input")
+        return BAD_INPUT
     if isinstance(error, OSError) and error.errno is not None:
         _discard_output(sys.stdout)
         error = KubestowError(f"{error.filename or 'output'}: {error.strerror}")

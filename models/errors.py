@@ -10,9 +10,10 @@
     └── InternalError            a bug in kubestow, exit code 70; carries a dump
         └── BoundContradiction   a bound that a known plan disproves
 
-Every other exception is a bug too and keeps its traceback.
+Every other exception, except a lack of memory, is a bug too and keeps its traceback.
 """
 
+import errno
 import re
 from collections.abc import Mapping
 from typing import Any, ClassVar
@@ -21,6 +22,13 @@ from typing import Any, ClassVar
 _KEPT_PER_END = 1000
 # A word longer than any namespace and name together is shortened to its two ends.
 _LONG_WORD = re.compile(r"(\S{60})\S{261,}(\S{20})")
+
+_ALLOCATION_FAILURES = (
+    "failed to map segment from shared object",  # the dynamic loader
+    "can't start new thread",  # Python, if there is no memory for a stack
+    "std::bad_alloc",
+    "Not enough memory to allocate buffer",  # orjson
+)
 
 
 class KubestowError(Exception):
@@ -107,6 +115,17 @@ def is_interrupt(error: BaseException | None) -> bool:
     """Whether Ctrl-C caused an error; an interrupted import of a C module raises another exception."""
     while error is not None:
         if isinstance(error, KeyboardInterrupt):
+            return True
+        error = error.__cause__ or error.__context__
+    return False
+
+
+def is_out_of_memory(error: BaseException | None) -> bool:
+    """Whether a failed allocation caused an error; native code reports that with other exceptions."""
+    while error is not None:
+        if isinstance(error, MemoryError) or getattr(error, "errno", None) == errno.ENOMEM:
+            return True
+        if not isinstance(error, KubestowError) and any(text in str(error) for text in _ALLOCATION_FAILURES):
             return True
         error = error.__cause__ or error.__context__
     return False

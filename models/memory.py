@@ -1,10 +1,14 @@
-"""Pause garbage collection while many objects are allocated."""
+"""Pause garbage collection while many objects are allocated, and catch up between rounds."""
 
 import gc
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+_GROWTH_PER_COLLECTION = 1.1  # so the cost of full collections is proportional to that of the allocations
+
 _is_heap_frozen = False
+_blocks_after_collection = 0
 
 
 @contextmanager
@@ -27,7 +31,8 @@ def bulk_allocation() -> Iterator[None]:
     """Disable cyclic garbage collection while creating many long-lived objects.
 
     It would traverse millions of new objects and find no garbage. Afterwards they are in the oldest
-    generation, which only a full collection traverses.
+    generation, which only a full collection traverses. Python does not count them towards its next full
+    collection, so a loop over rounds must call `collect_if_due`.
     """
     was_enabled = gc.isenabled()
     with collection_paused():
@@ -57,3 +62,11 @@ def freeze_heap() -> None:
 def collect_young() -> None:
     """Collect the young generations, within `bulk_allocation`; old objects are not walked."""
     gc.collect(1)
+
+
+def collect_if_due() -> None:
+    """Free the reference cycles of earlier rounds if the heap has grown enough. Call it between rounds."""
+    global _blocks_after_collection
+    if gc.isenabled() and sys.getallocatedblocks() >= _GROWTH_PER_COLLECTION * _blocks_after_collection:
+        gc.collect()
+        _blocks_after_collection = sys.getallocatedblocks()

@@ -9,7 +9,7 @@ from contextvars import ContextVar
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
-from ..models.errors import KubestowError, is_interrupt
+from ..models.errors import KubestowError, is_interrupt, is_out_of_memory
 from .deadline import OutOfTime
 
 if TYPE_CHECKING:
@@ -63,6 +63,9 @@ def containing_errors() -> Iterator[None]:
     except Exception as error:
         if is_interrupt(error) or not _collectors.get() or is_strict():
             raise
+        if is_out_of_memory(error):
+            report(["out of memory; a search step was skipped, the result is still valid"])
+            return
         frame = traceback.extract_tb(error.__traceback__)[-1]
         last_line = str(error).strip().rpartition("\n")[2]
         cause = f"{type(error).__name__}: {last_line}"

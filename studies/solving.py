@@ -15,6 +15,7 @@ from ..instances.profiles import with_profiles
 from ..instances.what_if.apply import apply_changes
 from ..models.errors import KubestowError
 from ..models.kubernetes.features import FeatureGates
+from ..models.memory import collect_if_due
 from ..models.other_systems import baseline_notes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
@@ -148,6 +149,7 @@ def _solve_snapshot(
     run: Run, own: ExternalScheduler | None, case: Case, snapshot: Snapshot, digest: str, load_seconds: float
 ) -> Solved:
     """Run the run's scheduler, and build a row for each tier."""
+    collect_if_due()
     options = _options(run)
     known = case.best_given.outcome if case.best_given and run.warm_start else None
     own_fields: dict[str, Any] = {}

@@ -15,7 +15,7 @@ from multiprocessing.reduction import ForkingPickler
 from queue import SimpleQueue
 from typing import TYPE_CHECKING, Any
 
-from ...models.errors import InternalError, KubestowError, is_interrupt
+from ...models.errors import InternalError, KubestowError, is_interrupt, is_out_of_memory
 from ...models.memory import freeze_heap
 from .base import Lost
 
@@ -43,9 +43,8 @@ def require_engine(options: SolveOptions) -> None:
 
 
 def has_spare_core(options: SolveOptions) -> bool:
-    """Whether a stage may run in a process of its own. A daemon may have no children."""
-    has_core = options.workers > 1 and options.work_limit is None and options.engine == "local"
-    return has_core and not multiprocessing.current_process().daemon
+    """Whether a stage may run in a process of its own."""
+    return options.workers > 1 and options.work_limit is None and options.engine == "local"
 
 
 @contextmanager
@@ -142,6 +141,8 @@ class Processes:
         parent_end, child_end = self._context.Pipe(duplex=False)
         arguments = (child_end, work, shared, task, os.getpid())
         process = self._context.Process(target=_serve, args=arguments, daemon=True)
+        # A daemon, such as a pool's worker, may have no children lest they outlive it. Ours exit with it.
+        multiprocessing.current_process().daemon = False
         # Until it installs its own handler, a child would run the parent's on Ctrl-C.
         with _interrupts_blocked():
             process.start()
@@ -284,8 +285,6 @@ def _serve(connection: Connection, work: Work, shared: Any, task: Any, parent_id
     channel = _ParentChannel(connection)
     freeze_heap()  # a collection of the inherited objects would copy every page that the parent shares
     threading.Thread(target=_exit_with_parent, args=(parent_id,), daemon=True).start()
-    # A daemon may have no children, but a task of a study may solve its components in further processes.
-    multiprocessing.current_process().daemon = False
     if hasattr(os, "setpgrp"):
         os.setpgrp()  # Ctrl-C in a terminal reaches the parent only, which passes it on once
     try:
@@ -300,6 +299,8 @@ def _serve(connection: Connection, work: Work, shared: Any, task: Any, parent_id
 
         if is_interrupt(error):
             channel.send_last("interrupted")
+        elif is_out_of_memory(error):
+            channel.send_last("error", MemoryError("a search process ran out of memory"))
         else:
             channel.send_last("error", InternalError(f"in a search process:\n{traceback.format_exc()}"))
     else:

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from ... import __version__
 from ...models.inputs.placements import Placements
 from ...models.inputs.suite import MAX_RUNS, KnownPlan, KnownTier
+from ...models.memory import collect_if_due
 from ...models.progress import ProgressListener, ignore_progress
 from ...planners.comparison.given import score_given
 from ...planners.over_time.scenarios import scenario_conditions
@@ -154,6 +155,7 @@ def _run_round(shared: object, task: _Task, report: Callable[[Any], None]) -> Ro
 
 
 def _run_built_in(task: _Task, result: RoundResult) -> None:
+    collect_if_due()
     snapshot = task.round.snapshot
     assert snapshot is not None
     if task.round.scenario:

@@ -437,3 +437,21 @@ def test_every_script_uses_entry_module():
         "scripts"
     ]
     assert {target.partition(":")[0] for target in scripts.values()} == {"kubestow.entry"}
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        MemoryError(),
+        OSError(errno.ENOMEM, "Cannot allocate memory"),
+        import_error_from(MemoryError()),
+        ImportError("libortools.so.9: failed to map segment from shared object"),
+        RuntimeError("can't start new thread"),
+    ],
+    ids=repr,
+)
+def test_lack_of_memory_is_one_line(error):
+    result = CliRunner().invoke(failing_cli(error), ["run"])
+    assert result.exit_code == 2
+    [line] = result.stderr.splitlines()
+    assert line.startswith("kubestow: error: out of memory;")

@@ -1,11 +1,15 @@
 """Context managers that pause the garbage collector."""
 
 import gc
+import weakref
 
 import pytest
 
-from kubestow.models.memory import bulk_allocation, collection_paused
+import kubestow as ks
+from kubestow.api.monitoring import Monitor
+from kubestow.models.memory import bulk_allocation, collect_if_due, collection_paused
 from kubestow.solver.engines.engine import Processes
+from kubestow.solver.options import SolveOptions
 
 
 def is_in(objects, target):
@@ -69,3 +73,41 @@ def test_bulk_allocation_keeps_collection_disabled():
     with bulk_allocation():
         pass
     assert not gc.isenabled()
+
+
+class Cycle:
+    def __init__(self):
+        self.itself = self
+
+
+def old_garbage():
+    with bulk_allocation():
+        return weakref.ref(Cycle())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "next_round",
+    [
+        lambda: ks.greedy("guard-service"),
+        lambda: Monitor(lambda: ks.load("guard-service"), SolveOptions(workers=1)).round(),
+    ],
+    ids=["operation", "exporter"],
+)
+def test_next_round_frees_the_cycles_of_a_bulk_allocation(monkeypatch, next_round):
+    garbage = old_garbage()
+    monkeypatch.setattr("kubestow.models.memory._blocks_after_collection", 0)
+    next_round()
+    assert garbage() is None
+
+
+def test_collection_waits_until_the_heap_has_grown_by_a_tenth(monkeypatch):
+    collections, counts = [], []
+    with monkeypatch.context() as patch:
+        patch.setattr("kubestow.models.memory._blocks_after_collection", 1000)
+        patch.setattr(gc, "collect", lambda: collections.append(1))
+        for blocks in (1050, 1150, 1200, 1300):
+            patch.setattr("sys.getallocatedblocks", lambda blocks=blocks: blocks)
+            collect_if_due()
+            counts.append(len(collections))
+    assert counts == [0, 1, 1, 2]
