@@ -160,7 +160,7 @@ def compared(optimal: Plan, greedy: Plan) -> Comparison:
 
 
 def regressions(earlier: Comparison, now: Comparison) -> list[str]:
-    """Return a message for each scheduler whose tiers are lexicographically worse than they were."""
+    """Return a message for each scheduler whose tiers got worse, or that violates more PDBs."""
     tiers = [
         ("optimal", earlier.optimal.tiers, now.optimal.tiers),
         ("greedy", earlier.greedy.tiers, now.greedy.tiers),
@@ -172,6 +172,8 @@ def regressions(earlier: Comparison, now: Comparison) -> list[str]:
     messages = []
     for scheduler, before, after in tiers:
         worse = _first_worse(before, [tier for tier in after if f"tier {tier.name}" not in new_extensions])
+        if worse is None and scheduler != "optimal":  # its objective may trade violations for pods
+            worse = _more_violations(before, after)
         if worse is not None:
             messages.append(f"{scheduler}: {worse}" + (f" (only one run had {changed})" if changed else ""))
     return messages
@@ -202,6 +204,11 @@ def _first_worse(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
         return None
     tier, old_value = changed
     return f"{tier.name} was {old_value} and is {tier.value}"
+
+
+def _more_violations(before: Sequence[Tier], after: Sequence[Tier]) -> str | None:
+    old, new = (sum(t.value for t in tiers if kind_of(t.name) == "violations") for tiers in (before, after))
+    return f"PDB violations rose from {old} to {new}" if new > old else None
 
 
 def _is_placement(tier: Tier) -> bool:

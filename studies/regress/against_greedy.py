@@ -1,6 +1,6 @@
 """Compare users' schedulers with greedy on a suite's rounds, whatever was recorded.
 
-The objective's tiers decide, as in `compare` and studies.
+The objective's tiers decide, as in `compare` and studies, except that more PDB violations always lose.
 """
 
 from __future__ import annotations

@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.inputs.suite import INDEPENDENT_TIERS, SUITE_TIERS
+from ...models.tiers import kind_of
 from .judge import Difference
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
     from ...models.inputs.suite import KnownTier
 
@@ -72,7 +73,23 @@ def _deciding(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> tupl
                 break
         elif not doubtful and _is_doubtful(before, now):
             doubtful = tier.name
-    return gain, doubtful
+    if gain and (violating := _more_violations(tiers, recorded, current, _is_higher)):
+        return Difference(violating, is_worse=True), ""
+    return gain, doubtful or _more_violations(tiers, recorded, current, _is_doubtful)
+
+
+def _more_violations(
+    tiers: Sequence[KnownTier],
+    recorded: Runs,
+    current: Runs,
+    has_risen: Callable[[Sequence[float], Sequence[float]], bool],
+) -> str:
+    """If the total of PDB violations has risen, return the tier whose mean rose most."""
+    positions = [k for k, tier in enumerate(tiers) if kind_of(tier.name) == "violations"]
+    before, now = (np.array(runs)[:, positions] for runs in (recorded, current))
+    if not has_risen(before.sum(axis=1).tolist(), now.sum(axis=1).tolist()):
+        return ""
+    return tiers[positions[np.argmax(now.mean(axis=0) - before.mean(axis=0))]].name
 
 
 def _is_doubtful(recorded: Sequence[float], current: Sequence[float]) -> bool:
@@ -82,7 +99,7 @@ def _is_doubtful(recorded: Sequence[float], current: Sequence[float]) -> bool:
 def first_significant(tiers: Sequence[KnownTier], recorded: Runs, current: Runs) -> Difference | None:
     """Return the first tier that is worse or better beyond chance.
 
-    A gain in one of the `SUITE_TIERS` does not excuse a loss in the `INDEPENDENT_TIERS`.
+    No gain excuses more PDB violations, and one in the `SUITE_TIERS` no loss in the `INDEPENDENT_TIERS`.
     """
     return _deciding(tiers, recorded, current)[0]
 

@@ -232,7 +232,7 @@ def _judge_scheduler(
         tiers,
         version,
         bounds if is_bounded else (),
-        beyond_chance if has_same_tiers else None,
+        beyond_chance if has_same_tiers and name != "optimal" else None,
     )
     if is_repeated:
         with_ranges = tuple(

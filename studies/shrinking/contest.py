@@ -104,7 +104,7 @@ class Contest:
     def _lost_tier(self, sample: Sample, reference: Sample) -> str:
         """Return the first tier that differs if the scheduler is worse in it, or an empty string."""
         difference = first_difference(reference.tiers, sample.tiers)
-        if difference and difference.name in SUITE_TIERS:
+        if difference and (difference.name in SUITE_TIERS or not difference.is_worse):
             difference = first_significant(sample.tiers, reference.runs, sample.runs)
         if difference is None or not difference.is_worse:
             return ""

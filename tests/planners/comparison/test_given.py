@@ -196,3 +196,12 @@ def test_pod_that_only_the_given_plan_leaves_pending_is_not_blamed_on_kube_sched
     assert "this plan leaves enough free capacity unused" in result.stdout
     assert "kube-scheduler's order" not in result.stdout
     assert "next:" not in result.stdout
+
+
+def test_new_violation_is_a_regression_of_greedy_although_it_places_more():
+    node, running = ks.node("n", cpu=1), ks.pod("db").req(cpu=1).label(app="db").on("n")
+    before, after = (
+        ks.compare(ks.cluster(node, running, ks.budget("db", allowed=0, app="db"), pod), workers=1).comparison
+        for pod in (ks.pod("web").req(cpu=cpu).priority(9) for cpu in (2, 1))
+    )
+    assert regressions(before, after) == ["greedy: PDB violations rose from 0 to 1"]

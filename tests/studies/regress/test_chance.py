@@ -90,3 +90,23 @@ def test_gain_in_exposure_or_preferences_does_not_excuse_a_loss_in_spread():
     tiers = [TIERS[0], *(KnownTier(name=name, sense="min", value=0, by="") for name in SUITE_TIERS)]
     assert first_significant(tiers, [(5, 1, 1, 0, 1, 0)], [(5, 0, 2, 0, 0, 1)]) == ("unmet[spread]", True)
     assert first_significant(tiers, [(5, 1, 1, 0, 1, 0)], [(6, 1, 1, 0, 1, 1)]) == ("a", False)
+
+
+@pytest.mark.parametrize(
+    "current, expected",
+    [
+        ((6, 0, 2, 2), ("violations[priority=1]", True)),
+        ((6, 1, 2, 1), ("violations[priority=9]", True)),
+        ((6, 1, 2, 0), ("scheduled[priority=9]", False)),
+        ((6, 0, 2, 1), ("scheduled[priority=9]", False)),
+        ((4, 0, 2, 2), ("scheduled[priority=9]", True)),
+    ],
+)
+@pytest.mark.parametrize("n_runs", [1, 10])
+def test_more_pods_do_not_excuse_more_violations(current, expected, n_runs):
+    tiers = [
+        KnownTier(name=f"{kind}[priority={priority}]", sense=sense, value=0, by="")
+        for priority in (9, 1)
+        for kind, sense in (("scheduled", "max"), ("violations", "min"))
+    ]
+    assert first_significant(tiers, [(5, 0, 2, 1)] * n_runs, [current] * n_runs) == expected
