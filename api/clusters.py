@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..models.extensions import Extension
     from ..models.kubernetes.config import Plugins
 
-Instance: TypeAlias = "Cluster | Snapshot | str | Path"
+Instance: TypeAlias = "Cluster | Snapshot | str | Path | Sequence[str | Path]"
 """A cluster, or a source that `load` accepts."""
 
 QUOTAS_IGNORED: Final = "ignoring the quotas of job queues"
@@ -140,7 +140,7 @@ def load(
     format_options: str = "",
     kube_version: str | None = None,
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = None,
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = ignore_progress,
@@ -151,15 +151,17 @@ def load(
     Parameters
     ----------
     source : str, Path or sequence
-        A file or folder of manifests, or the name of a bundled instance. For openb, its node and pod files.
+        A file or folder of manifests, the name of a bundled instance, or a list of those that form one
+        cluster. For openb, its node and pod files.
     input_format, format_options : str
         `manifests`, or `openb` with options such as `"nodes=80,shuffle=1"` (docs/openb.md).
     kube_version : str, optional
         The kube-scheduler release, 1.33 to 1.38. Default: the API server's, the newest kubelet's, or 1.36.
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default.
-    expand : bool
-        Create the missing pods of workloads as pending pods.
+    expand : bool, optional
+        True creates the missing pods and claims of all workloads, and False none. By default, hand-written
+        workloads that have no pod get them.
     feature_gates : str
         ``"Name=false,..."``
     scheduler_profiles : mapping, optional
@@ -176,6 +178,7 @@ def load(
     """
     from ..instances import catalogue
     from ..instances.manifests import load_snapshot
+    from ..instances.sources import joint_name
     from ..models.kubernetes.features import FeatureGates
 
     require_string("feature_gates", feature_gates)
@@ -191,24 +194,29 @@ def load(
         )
         name = " ".join(["openb", *filter(None, format_options.split(","))])
         return Cluster(replace(trace.snapshot, name=name))
-    if format_options or isinstance(source, list | tuple):
-        raise KubestowError('format_options and a list of files require input_format="openb"')
-    path = catalogue.locate(str(source))
+    if format_options:
+        raise KubestowError('format_options requires input_format="openb"')
+    listed = source if isinstance(source, list | tuple) else [source]
+    sources = [each if isinstance(each, str) else str(each) for each in listed]
+    if not sources:
+        raise KubestowError("source: is an empty list; pass a file or folder")
+    paths = [catalogue.locate(each) for each in sources]
     snapshot = load_snapshot(
-        [path],
+        paths,
         now=now,
         expand=expand,
         feature_gates=FeatureGates.parse(feature_gates),
         listener=watch,
         keep_documents=keep_documents,
     )
-    if path != str(source):  # a bundled instance has a fixed release, so none is detected or noted
+    if paths != sources:  # a bundled instance has a fixed release, so none is detected or noted
         version = version or snapshot.kube_version
-    loaded = _finish_loading(replace(snapshot, name=str(source)), version, scheduler_profiles)
+    loaded = _finish_loading(replace(snapshot, name=joint_name(sources)), version, scheduler_profiles)
     options = LoadOptions(
         kube_version=kube_version,
         now=now.isoformat() if now else None,
         expand=bool(expand),
+        expand_hand_written=expand is None and snapshot.is_expanded,
         feature_gates=feature_gates,
         scheduler_profiles=dict(scheduler_profiles or {}),
     )
@@ -221,7 +229,7 @@ def live(
     kubeconfig: str = "",
     kube_version: str | None = None,
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = None,
     feature_gates: str = "",
     scheduler_profiles: Mapping[str, str] | None = None,
     watch: ProgressListener = ignore_progress,

@@ -31,7 +31,7 @@ class Saved(NamedTuple):
 
 
 def save_snapshot(
-    source: str | Target,
+    source: Sequence[str] | Target,
     output: str,
     namespace: str,
     watch: ProgressListener,
@@ -39,7 +39,7 @@ def save_snapshot(
     anonymise: bool,
     force: bool = False,
 ) -> Saved:
-    """Write the scheduling state of a live cluster or an instance, without secrets."""
+    """Write the scheduling state of a live cluster or of some files, without secrets."""
     reader, anonymiser = None, Anonymiser()
     with ExitStack() as stack:
         if isinstance(source, Target):
@@ -49,7 +49,7 @@ def save_snapshot(
             )
             objects = without_secrets(reader.objects())
         else:
-            objects = without_secrets(raw_objects(catalogue.locate(source), watch))
+            objects = without_secrets(raw_objects(*map(catalogue.locate, source), listener=watch))
         items = anonymous(objects, anonymiser, watch) if anonymise else objects
         writer = stack.enter_context(snapshot_file(output, force=force))
         for item in items:

@@ -343,4 +343,4 @@ def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
     if instance.detect_release:
         del rules["kube-version"]
     flags = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]
-    return ["solve", instance.source, "-o", "json", *flags]
+    return ["solve", instance.source, *instance.more_sources, "-o", "json", *flags]

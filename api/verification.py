@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import replace
@@ -10,8 +9,8 @@ from datetime import datetime
 from os import PathLike
 from typing import TYPE_CHECKING, Any
 
-from ..instances import catalogue
 from ..instances.parsing.files import read_file
+from ..instances.sources import sources_named
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import ACTIVE, differing_rules, has_tier, recorded_extensions, registered
 from ..models.moves import NEW_PODS_RUN
@@ -44,12 +43,12 @@ def read_result(path: str, hint: str) -> tuple[dict[str, Any], str | None]:
     return document, instance_of(document)
 
 
-def require_input(name: str, instance: str) -> None:
-    """Raise an InputError if the instance that a result names is gone, or never was a file."""
-    paths = (instance, instance.partition(" ")[0])  # an openb instance is named after two files
-    if instance not in ("-", *catalogue.names()) and not any(map(os.path.lexists, paths)):
+def recorded_sources(name: str, instance: str) -> list[str]:
+    """Return the sources of the instance that a result names; raise an InputError if they do not exist."""
+    if not (sources := sources_named(instance)):
         message = f"{instance} is no file, folder or bundled instance; pass the input as the second argument"
         raise InputError(name, "", "instance", message)
+    return sources
 
 
 def load_arguments(name: str, document: Mapping[str, Any]) -> dict[str, Any]:
@@ -58,6 +57,7 @@ def load_arguments(name: str, document: Mapping[str, Any]) -> dict[str, Any]:
         arguments = LoadOptions.model_validate(document.get("loadOptions", {})).model_dump(
             exclude_defaults=True
         )
+        arguments.setdefault("expand", None if arguments.pop("expand_hand_written", False) else False)
         return arguments | ({"now": datetime.fromisoformat(arguments["now"])} if "now" in arguments else {})
     except ValueError:
         raise InputError(
@@ -96,8 +96,7 @@ def check(
     if instance is None:
         raise KubestowError(f"instance: is required, because {name} does not name one")
     if isinstance(instance, str) and instance == instance_of(document):
-        require_input(name, instance)
-        instance = load(instance, **load_arguments(name, document))
+        instance = load(recorded_sources(name, instance), **load_arguments(name, document))
     cluster = cluster_from(instance)
     notes = document.get("notes")
     if isinstance(notes, list | tuple) and QUOTAS_IGNORED in notes:

@@ -9,7 +9,7 @@ import click
 
 from .group import INCOMPLETE
 from .help import Command
-from .inputs import clusters, complete_instance, input_options
+from .inputs import input_options, several_instances, single_cluster
 from .live import live_options
 from .printing import Printing, printing
 
@@ -39,11 +39,11 @@ Examples:
 """,
 )
 @click.argument("file", type=_Document(exists=True, dir_okay=False, allow_dash=True))
-@click.argument("instance", required=False, shell_complete=complete_instance)
+@several_instances
 @printing("wide", "json", "yaml")
 @live_options
 @input_options
-def check(file: str, instance: str | None, printing: Printing, **cli_options: Any) -> None:
+def check(file: str, instances: tuple[str, ...], printing: Printing, **cli_options: Any) -> None:
     """Verify a saved result independently of the solver.
 
     FILE is the JSON or YAML output of `solve`, `compare`, `explain --why`, `drain`, `rebalance` or
@@ -51,18 +51,18 @@ def check(file: str, instance: str | None, printing: Printing, **cli_options: An
     or --live, shows whether a plan is stale. Exits with 1 if a claim does not hold.
     """
     from ..api import verification
+    from ..instances.sources import joint_name
 
     document, recorded = verification.read_result(file, _ARGUMENT_ORDER_HINT)
     # With --live, the input that the result names is ignored.
-    name = instance if cli_options["live"] else (instance or recorded)
-    if name is None and not cli_options["live"]:
-        raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
-    if name is not None and instance is None:
-        verification.require_input(file, name)
-    if name == recorded and not cli_options["live"]:
+    if not instances and not cli_options["live"]:
+        if recorded is None:
+            raise click.UsageError(f"{file} does not name its INSTANCE; pass it as the second argument")
+        instances = tuple(verification.recorded_sources(file, recorded))
+    if instances and joint_name(instances) == recorded:
         stored = verification.load_arguments(file, document)
         cli_options |= {option: cli_options.get(option) or value for option, value in stored.items()}
-    [(cluster, _)] = clusters(() if name is None else (name,), cli_options)
+    cluster, _ = single_cluster(instances, cli_options)
     result = verification.check(document, cluster, name=file)
     printing.show(result, cluster)
     if not result.holds:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -88,7 +90,7 @@ def drain(
     if cli_options["live"] or (is_kubectl_plugin() and not is_openb and not _is_instance(words[:1])):
         file_count = 0
     else:
-        file_count = 2 if is_openb else 1
+        file_count = 2 if is_openb else 1 + len(list(takewhile(_is_path, words[1:])))
     instances, nodes = words[:file_count], words[file_count:]
     if not names_one_input(instances, cli_options):
         raise click.UsageError("expected one INSTANCE, and the nodes after it")
@@ -117,10 +119,13 @@ def drain(
         click.get_current_context().exit(INCOMPLETE)
 
 
+def _is_path(word: str) -> bool:
+    """Whether an argument after the first is more input. A bare folder name could be that of a node."""
+    return word == "-" or (Path(word).exists() if "/" in word else "." in word and Path(word).is_file())
+
+
 def _is_instance(arguments: tuple[str, ...]) -> bool:
     """Whether the kubectl plugin's first argument is an INSTANCE rather than a node name."""
-    from pathlib import Path
-
     from ..instances import catalogue
 
     return any(

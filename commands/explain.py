@@ -12,13 +12,13 @@ from click.core import ParameterSource
 from .group import INTERRUPTED, exit_with
 from .help import Command
 from .inputs import (
-    clusters,
     complete_pending_pod,
     input_options,
     limits_of,
     names_one_input,
     search_keywords,
     search_options,
+    single_cluster,
 )
 from .live import live_options
 from .options import was_given
@@ -132,7 +132,7 @@ def _prove(
     from ..api import rounds
 
     search = search_keywords(cli_options)
-    [(cluster, _)] = clusters(instances, cli_options)
+    cluster, _ = single_cluster(instances, cli_options)
     name = rounds.pod_key(cluster, pod, printing.namespace) if printing.namespace else pod
     with delayed_status() as announce, observed(announce=announce) as progress:
         result = rounds.why(cluster, name, headline=headline, cores=cores, progress=progress, **search)
@@ -153,7 +153,7 @@ def _explain_pod(
     for name in _SEARCH_OPTIONS:
         if click.get_current_context().get_parameter_source(name) is ParameterSource.COMMANDLINE:
             raise click.UsageError(f"--{name.replace('_', '-')} requires --why")
-    [(cluster, _)] = clusters(instances, cli_options)
+    cluster, _ = single_cluster(instances, cli_options)
     name = rounds.pod_key(cluster, pod, printing.namespace)
     with observed() as progress:
         result = rounds.explain(cluster, name, alone=alone, limits=limits, progress=progress)
@@ -169,9 +169,13 @@ def _is_input(last: str, others: tuple[str, ...], cli_options: dict[str, Any]) -
 
     if cli_options["input_format"] != "manifests":
         return len(others) == 1  # openb takes two files
-    if others or cli_options["live"]:
+    if cli_options["live"]:
         return False
-    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz", ".xz", ".bz2")) or Path(last).is_file():
+    if last == "-" or last.endswith((".yaml", ".yml", ".json", ".gz", ".xz", ".bz2")):
+        return True
+    if others:  # a file or folder may have the name of a pod
+        return "/" in last and Path(last).exists()
+    if Path(last).is_file():
         return True
     return not is_kubectl_plugin() and (Path(last).exists() or last in catalogue.names())
 
@@ -183,7 +187,7 @@ def _summarise(instances: tuple[str, ...], printing: Printing, cli_options: dict
     search = search_keywords(cli_options)
     if not was_given("time_limit"):
         del search["time_limit"]  # `rounds.pending` has a shorter default than the option
-    [(cluster, _)] = clusters(instances, cli_options)
+    cluster, _ = single_cluster(instances, cli_options)
     with observed() as progress:
         result = rounds.pending(cluster, progress=progress, **search)
     view = printing.view_of(cluster.snapshot, instances)

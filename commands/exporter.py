@@ -10,12 +10,12 @@ import click
 from .group import INTERRUPTED, exit_with, print_stderr, serving
 from .help import Command
 from .inputs import (
-    clusters,
-    complete_instance,
     input_options,
-    instance_names,
     read_search_options,
+    require_one_cluster,
     search_options,
+    several_instances,
+    single_cluster,
 )
 from .live import live_options
 from .stderr import flush_notes, status, verbosity_options
@@ -58,7 +58,7 @@ Examples:
   kubestow exporter --live --once
 """,
 )
-@click.argument("instance", required=False, metavar="[INSTANCE]", shell_complete=complete_instance)
+@several_instances
 @click.option("--once", is_flag=True, help="Solve one round and print its metrics, instead of serving them.")
 @click.option(
     "--interval",
@@ -81,7 +81,7 @@ Examples:
 @search_options
 @input_options
 def exporter(
-    instance: str | None, once: bool, interval: float, listen: tuple[str, int], **cli_options: Any
+    instances: tuple[str, ...], once: bool, interval: float, listen: tuple[str, int], **cli_options: Any
 ) -> None:
     """Serve scheduling gaps as Prometheus metrics.
 
@@ -90,17 +90,17 @@ def exporter(
     """
     from ..api.monitoring import Monitor
 
-    arguments = () if instance is None else (instance,)
-
     def load() -> Cluster:
-        cluster, _ = next(clusters(arguments, cli_options))
+        cluster, _ = single_cluster(instances, cli_options)
         flush_notes()
         return cluster
 
     monitor = Monitor(load, read_search_options(cli_options))
-    if instance is None and not cli_options["live"]:
+    if not instances and not cli_options["live"]:
         raise click.UsageError("specify --live or an INSTANCE")
-    instance_names(arguments, cli_options)  # usage errors come before the server starts
+    if "-" in instances and not once:
+        raise click.UsageError("standard input requires --once")
+    require_one_cluster(instances, cli_options)  # usage errors come before the server starts
     if once:
         interrupted = monitor.round()
         click.echo(monitor.metrics.text(), nl=False)
@@ -108,8 +108,6 @@ def exporter(
             exit_with(INTERRUPTED, "interrupted; these metrics describe the best plan so far")
         return
 
-    if instance == "-":
-        raise click.UsageError("standard input requires --once")
     host, requested_port = listen
     port = monitor.listen(host, requested_port)
     url_host = f"[{host}]" if ":" in host else host  # IPv6 addresses need brackets

@@ -1,6 +1,7 @@
 """The input and search options that commands share, their shell completion, and loading the inputs.
 
-An INSTANCE is a file, a folder, `-` for standard input, or the name of a bundled example. `cli_options` holds
+An INSTANCE is a file, a folder, `-` for standard input, or the name of a bundled example. Several of them are
+one cluster if at most one has nodes. `cli_options` holds
 the parsed options of the current command, by click's parameter names.
 """
 
@@ -31,7 +32,7 @@ if TYPE_CHECKING:
     from ..solver.options import SolveOptions
 
 OPENB: Final = "openb"
-_COMBINE_HINT: Final = "to combine files, pass their folder"
+_GROUPS_KEY: Final = "kubestow.source_groups"
 
 
 def names_or_files(names: Iterable[str], incomplete: str) -> list[CompletionItem]:
@@ -191,7 +192,12 @@ input_options = options(
     click.option(
         "--now", metavar="TIME", callback=parse_now, help="Time of the round.  [default: newest in the input]"
     ),
-    click.option("--expand", is_flag=True, help="Create the missing pods of workloads as pending pods."),
+    click.option(
+        "--expand",
+        is_flag=True,
+        callback=lambda _ctx, _param, value: value or None,
+        help="Create the missing pods of all workloads.  [default: of hand-written ones that have no pod]",
+    ),
     click.option("--ignore-quotas", is_flag=True, help="Ignore the quotas of Kueue, Volcano and KAI queues."),
     harmless_option,
     gates_option,
@@ -320,33 +326,50 @@ several_instances = click.argument(
 )
 
 
-def instance_names(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> list[str]:
-    """Return one instance name per argument, or one for openb's two files.
-
-    The default is the first bundled instance.
-    """
+def source_groups(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> list[tuple[str, ...]]:
+    """Return the sources of each cluster that the arguments name; by default the first bundled instance."""
     if wants_live(arguments, cli_options):
-        return ["live"]
+        return [("live",)]
     if cli_options["input_format"] == OPENB:
         if len(arguments) != 2:
             raise click.UsageError(
                 f"--format openb takes two files, NODES.csv and PODS.csv, not {len(arguments)}"
             )
-        return [" ".join(arguments)]
+        return [tuple(arguments)]
     if cli_options["format_options"]:
         raise click.UsageError("--format-options requires --format openb")
-    if arguments:
-        return list(arguments)
     from ..instances import catalogue
+    from ..instances.sources import group_sources
 
-    return [catalogue.names()[0]]
+    # Grouping reads the sources, which a pipe allows only once.
+    known: dict[tuple[str, ...], list[tuple[str, ...]]]
+    known = click.get_current_context().meta.setdefault(_GROUPS_KEY, {})
+    if (key := tuple(arguments)) not in known:
+        known[key] = group_sources(arguments or catalogue.names()[:1])
+    return known[key]
+
+
+def require_one_cluster(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> None:
+    """Refuse arguments that name several clusters."""
+    if len(source_groups(arguments, cli_options)) > 1:
+        raise click.UsageError(
+            f"{click.get_current_context().command.name} takes one INSTANCE, but several arguments have "
+            "nodes; to combine them, pass their folder"
+        )
+
+
+def single_cluster(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> tuple[Cluster, float]:
+    """Load a command's only cluster, as `clusters` does."""
+    require_one_cluster(arguments, cli_options)
+    [loaded] = clusters(arguments, cli_options)
+    return loaded
 
 
 def names_one_input(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> bool:
     """Whether the arguments and options select exactly one input, without falling back on the default."""
     if not arguments and not wants_live(arguments, cli_options):
         return False
-    return len(instance_names(arguments, cli_options)) == 1
+    return len(source_groups(arguments, cli_options)) == 1
 
 
 def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterator[tuple[Cluster, float]]:
@@ -355,10 +378,9 @@ def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterat
 
     load_options = {name: cli_options[name] for name in ("kube_version", "now", "expand", "feature_gates")}
     load_options["scheduler_profiles"] = cli_options.get("scheduler_profiles")
-    names = instance_names(arguments, cli_options)
     scheduler = cli_options.get("own_scheduler")
     needs_documents = bool(scheduler and scheduler.is_binary)
-    for name in names:
+    for sources in source_groups(arguments, cli_options):
         start = time.monotonic()
         with progress_display() as progress:
             if wants_live(arguments, cli_options):
@@ -375,11 +397,7 @@ def clusters(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> Iterat
                 settings = {name: cli_options[name] for name in ("kube_version", "now", "feature_gates")}
                 cluster = openb(arguments, cli_options["format_options"], **settings, watch=progress.watch)
             else:
-                cluster = load(name, **load_options, watch=progress.watch, keep_documents=needs_documents)
-        if len(names) > 1 and not cluster.snapshot.nodes:
-            write_notes(
-                cluster.name, [f"has no nodes, and each INSTANCE is a separate cluster; {_COMBINE_HINT}"]
-            )
+                cluster = load(sources, **load_options, watch=progress.watch, keep_documents=needs_documents)
         if scheduler:
             from ..api.regressions import served_by
 
@@ -405,12 +423,8 @@ def operation(
 ) -> Iterator[tuple[Cluster, dict[str, Any]]]:
     """Load a command's only instance; yield it with the search and progress keywords for the API."""
     search = search_keywords(cli_options)
-    if len(instance_names(arguments, cli_options)) > 1:
-        raise click.UsageError(
-            f"{click.get_current_context().command.name} takes one INSTANCE; {_COMBINE_HINT}"
-        )
     with reporting_early_interrupt():
-        [(cluster, load_seconds)] = clusters(arguments, cli_options)
+        cluster, load_seconds = single_cluster(arguments, cli_options)
         with observed(load_seconds) as progress:
             yield cluster, {**search, "progress": progress}
 

@@ -351,8 +351,8 @@ def warn_if_format(file: str | None) -> None:
 def input_arguments(instances: Sequence[str]) -> str:
     """Return the instance and the input options as they were typed, quoted for a shell.
 
-    Reports put them in the commands that they suggest. Such a command takes one input, so the placeholder
-    `INSTANCE` stands in if there is none, or if there are several.
+    Reports put them in the commands that they suggest. The placeholder `INSTANCE` stands in if there is no
+    input.
     """
     context = click.get_current_context(silent=True)
     if context is None or RAW_ARGUMENTS_KEY not in context.meta:
@@ -361,10 +361,8 @@ def input_arguments(instances: Sequence[str]) -> str:
     typed, _, _ = context.command.make_parser(context).parse_args(list(context.meta[RAW_ARGUMENTS_KEY]))
     if not instances and is_kubectl_plugin() and "live" not in typed:
         instances = ["--live"]  # the plugin reads the live cluster by default; `kubestow` does not
-    # In the other format, openb, two files are one input.
-    several_inputs = len(instances) > 1 and context.params.get("input_format") == "manifests"
     no_input = not instances and "live" not in typed
-    arguments = ["INSTANCE"] if several_inputs or no_input else list(instances)
+    arguments = ["INSTANCE"] if no_input else list(instances)
     for option in context.command.params:
         if option.name in _INPUT_OPTIONS and option.name in typed:
             value = typed[option.name]

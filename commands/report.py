@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 import click
 
 from .help import Command
-from .inputs import OPENB, clusters, complete_instance, input_options, reject_repeated_stdin
+from .inputs import complete_instance, input_options, reject_repeated_stdin, single_cluster
 from .options import FILE
 from .printing import input_arguments, warn_if_format
 from .stderr import note, progress_display, verbosity_options
@@ -128,7 +127,7 @@ def report(
     if output is not None:
         source = ""
         if snapshot is not None and isinstance(parsed, Rounds) and "-" not in instance:
-            source = input_arguments(instance or _recorded_sources(parsed.instance, cli_options))
+            source = input_arguments(instance or _recorded_sources(parsed.instance))
         _write(output, result.page(topology_key, source, document))
 
 
@@ -146,13 +145,11 @@ def _snapshot(
     """Load the input of a result, or return None if it is unavailable or not wanted."""
     if tuple(instances) == (_NO_INSTANCE,):
         return None
-    sources = instances or _recorded_sources(result.instance, cli_options)
-    if len(sources) > 1 and cli_options["input_format"] != OPENB:
-        raise click.UsageError("--instance names one instance; with --format openb it is given twice")
+    sources = instances or _recorded_sources(result.instance)
     if not sources:
         note(_missing_instance_note(result.instance))
         return None
-    [(cluster, _)] = clusters(sources, cli_options)
+    cluster, _ = single_cluster(sources, cli_options)
     return cluster.snapshot
 
 
@@ -167,10 +164,9 @@ def _missing_instance_note(name: str) -> str:
     return f"the instance {name} was not found; --instance FILE {benefit}"
 
 
-def _recorded_sources(name: str, cli_options: Mapping[str, Any]) -> list[str]:
+def _recorded_sources(name: str) -> list[str]:
     """Return the arguments that load a result's instance, or none if it is unavailable."""
-    from ..instances import catalogue
+    from ..instances.sources import sources_named
 
-    sources = name.split(" ") if cli_options["input_format"] == OPENB else [name]
-    all_exist = all(item in catalogue.names() or (item != "-" and Path(item).exists()) for item in sources)
-    return sources if all_exist else []
+    sources = sources_named(name)
+    return [] if "-" in sources else sources

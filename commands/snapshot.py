@@ -8,7 +8,7 @@ import click
 
 from .group import INCOMPLETE, exit_with
 from .help import Command
-from .inputs import complete_instance, write_notes
+from .inputs import complete_instance, stdin_once, write_notes
 from .live import cluster_options, kinds_option, target_of
 from .printing import parse_namespace, warn_if_format
 from .stderr import note, progress_display, status, verbosity_options
@@ -28,7 +28,7 @@ Examples:
   kubestow snapshot | kubestow compare -
 """,
 )
-@click.argument("file", required=False, metavar="[FILE]", shell_complete=complete_instance)
+@click.argument("files", nargs=-1, metavar="[FILE]...", callback=stdin_once, shell_complete=complete_instance)
 @cluster_options
 @kinds_option
 @click.option(
@@ -55,20 +55,25 @@ Examples:
 @click.option("--force", is_flag=True, help="Let the output replace a file that is read.")
 @verbosity_options
 def take(
-    file: str | None, namespace: str | None, anonymise: bool, output: str, force: bool, **cli_options: Any
+    files: tuple[str, ...],
+    namespace: str | None,
+    anonymise: bool,
+    output: str,
+    force: bool,
+    **cli_options: Any,
 ) -> None:
     """Save a cluster's scheduling state to a file.
 
     Lists the resources that affect scheduling, with kubectl's credentials (docs/live.md). Exits with 1 if
-    RBAC forbids listing a modelled one. Given a FILE, folder or bundled instance, reads that instead.
+    RBAC forbids listing a modelled one. Given files, folders or a bundled instance, reads those instead.
     """
     from ..api.saving import save_snapshot
 
     warn_if_format(output)
     for name, value in {"namespace": namespace, **cli_options}.items():
-        if value and file is not None:
+        if value and files:
             raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")
-    source = target_of(cli_options) if file is None else file
+    source = files or target_of(cli_options)
     with progress_display() as progress:
         saved = save_snapshot(
             source, output, namespace or "", progress.watch, anonymise=anonymise, force=force

@@ -12,11 +12,11 @@ from .help import Command
 from .inputs import (
     clusters,
     input_options,
-    instance_names,
     methods_option,
     search_keywords,
     search_options,
     several_instances,
+    source_groups,
     weight_option,
     work_limit_option,
 )
@@ -87,8 +87,8 @@ def solve(
     """Find the optimal placement of the pending pods.
 
     Reports the pods to bind, nominate, evict and leave pending. Without an INSTANCE, solves the first bundled
-    example; `kubectl kubestow solve` reads the current cluster. Several instances are solved separately, and
-    give one line of JSON each.
+    example; `kubectl kubestow solve` reads the current cluster. Arguments that each have nodes are solved
+    separately, and give one line of JSON each; otherwise they are one cluster.
     """
     from ..api import rounds
 
@@ -97,7 +97,7 @@ def solve(
     export = {name: cli_options[name] for name in ("export_model", "export_tier")}
     if export["export_tier"] and not export["export_model"]:
         raise click.UsageError("--export-tier requires --export-model")
-    if export["export_model"] and (scheduler == "greedy" or len(instance_names(instances, cli_options)) > 1):
+    if export["export_model"] and (scheduler == "greedy" or len(source_groups(instances, cli_options)) > 1):
         raise click.UsageError("--export-model requires one INSTANCE and the optimal scheduler")
     search = search_keywords(cli_options)
     topology = topology_key or show == "topology"
@@ -111,7 +111,7 @@ def solve(
                 result = rounds.greedy(cluster, topology=topology, progress=progress, **rules)
             else:
                 result = rounds.solve(cluster, topology=topology, progress=progress, **export, **search)
-        plan, view = result.plan, printing.view_of(cluster.snapshot, instances)
+        plan, view = result.plan, printing.view_of(cluster.snapshot, () if several else instances)
         log_solved(plan)
         names = pod_names(view.shown(pod.pod for pod in plan.unschedulable))
         reported = "" if topology else BROKEN_GANGS

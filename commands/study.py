@@ -105,6 +105,7 @@ def _load_instances(
         If none can be loaded.
     """
     from ..api.studies import is_study_file
+    from ..instances.sources import group_sources
     from ..models.errors import KubestowError
     from ..models.results.study import StudiedInstance
 
@@ -116,11 +117,10 @@ def _load_instances(
     cli_options = {**cli_options, "own_scheduler": scheduler_of(cli_options)}
     # Each input is loaded on its own, so that a failure affects only its row.
     file_options = {**cli_options, "live": False, "context": None, "kubeconfig": None, "kinds": None}
-    argument_lists = (
-        [list(instances)] if cli_options["input_format"] == OPENB else [[name] for name in instances]
-    )
+    is_openb = cli_options["input_format"] == OPENB
+    groups = [instances] if is_openb else group_sources(instances, keep_unreadable=True)
     inputs: list[tuple[list[str], Mapping[str, Any]]] = [
-        (arguments, file_options) for arguments in argument_lists if arguments
+        (list(arguments), file_options) for arguments in groups if arguments
     ]
     if live:
         inputs.append(([], cli_options))

@@ -39,7 +39,9 @@ SAVED_GAPS: Final[dict[GapKind, str]] = {
 """The gaps whose evidence a snapshot drops, so that its SnapshotInfo lists them, and their causes there."""
 
 
-def input_gaps(objects: Objects, pods: Sequence[Pod], owners: Owners, *, expand: bool) -> Iterator[InputGap]:
+def input_gaps(
+    objects: Objects, pods: Sequence[Pod], owners: Owners, *, expand: bool | None
+) -> Iterator[InputGap]:
     """Yield what an input lacks. `pods` are its own, without those that `expand` creates."""
     running = [pod for pod in pods if pod.spec.node_name and is_active(pod)]
     # Expanded workloads without any running pod describe a new cluster, whatever their status says.
@@ -67,12 +69,12 @@ def input_gaps(objects: Objects, pods: Sequence[Pod], owners: Owners, *, expand:
         yield InputGap("objects", f"the kind {written} of {version} is not read; {remedy}", written)
     yield from _set_aside(objects)
     for replicated, keys in objects.unread.replicated.items():
-        if is_new_cluster or (expand and replicated in objects.unread.pod_creators):
+        if is_new_cluster or (expand is not False and replicated in objects.unread.pod_creators):
             cause = f"not modelled: the pods of {replicated} {first_few(keys, 2)}; add a WorkloadKind"
             yield InputGap("objects", cause, replicated)
     for creator, keys in objects.unread.pod_creators.items():
         names = f"{creator} {first_few(keys, 2)}"
-        if expand and not (pods or owners.workloads or creator in objects.unread.replicated):
+        if expand is not False and not (pods or owners.workloads or creator in objects.unread.replicated):
             yield InputGap("objects", f"not modelled: the pods that {names} may create", creator)
         else:
             yield InputGap("future-pods", f"{names} may create more pods", creator)

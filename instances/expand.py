@@ -1,4 +1,4 @@
-"""Create the missing pods of controllers, as the controller manager would (`--expand`).
+"""Create the missing pods of controllers, as the controller manager would.
 
 Each scalable workload gets the pods that are missing, and a DaemonSet one for each eligible node that
 has none. A pod's name is the controller's name and a counter or node, so that runs are repeatable. All
@@ -55,8 +55,12 @@ if TYPE_CHECKING:
 EXPAND_HINT = "use --expand (expand=True in Python) to create their pods"
 
 
-def expand_controllers(objects: Objects, gates: FeatureGates | None = None) -> None:
+def expand_controllers(
+    objects: Objects, gates: FeatureGates | None = None, *, only_new: bool = False
+) -> None:
     """Add to an input the pods that its controllers lack; StatefulSets, with fixed names, go first.
+
+    `only_new` skips the workloads that an API server has stored, and those that have a pod.
 
     Raises
     ------
@@ -64,11 +68,14 @@ def expand_controllers(objects: Objects, gates: FeatureGates | None = None) -> N
         If they would be more than a cluster can hold.
     """
     owners = owners_among(objects)
+    keys = [key for key in owners.workloads if not (only_new and key in objects.stored_workloads)]
+    if not keys:
+        return
     expander = Expander(owners, objects.of(Pod), objects.of(Node), gates)
     models: list[type[KubeObject]] = [*OWNER_MODELS.values(), CustomWorkload]
     files = {(item.kind, item.key): file for model in models for file, item in objects.with_files(model)}
     workloads = sorted(
-        owners.workloads.values(),
+        (owners.workloads[key] for key in keys if not (only_new and expander.pods[key])),
         key=lambda item: (not isinstance(item, StatefulSet), isinstance(item, DaemonSet)),
     )
     total, places = 0, []
@@ -77,7 +84,7 @@ def expand_controllers(objects: Objects, gates: FeatureGates | None = None) -> N
         total += len(places[-1]) if len(places[-1]) <= MAX_PODS else max(desired_pods(item), MAX_PODS + 1)
         if total > MAX_PODS:
             field = next((path for each in owners.kinds.row_of(item).pod_sets for path in each.count), "spec")
-            message = f"would bring --expand to {total} pods; the limit is {MAX_PODS}"
+            message = f"would bring the created pods to {total}; the limit is {MAX_PODS}"
             raise InputError(files[item.kind, item.key], f"{item.kind} {item.key}", field, message)
     for item, vacant in zip(workloads, places, strict=True):
         if vacant and not any(object_errors(item)):  # the pods of an invalid template would be rejected

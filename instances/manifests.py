@@ -48,7 +48,7 @@ def load_snapshot(
     paths: str | Path | Sequence[str | Path],
     *,
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
     keep_documents: bool = False,
@@ -62,9 +62,10 @@ def load_snapshot(
         either in gzip. A tar or zip archive is read like a folder.
     now : datetime, optional
         The time of the round; the newest timestamp of the input by default. Without a zone it is UTC.
-    expand : bool
+    expand : bool or None
         Whether workloads, such as Deployments and DaemonSets, get the pods that they lack, as pending ones,
-        and pending pods the claims that they lack.
+        and pending pods the claims that they lack. With None, only hand-written objects do, and of the
+        workloads only those without any pod.
     feature_gates : FeatureGates, optional
         Which features are on; all by default.
     listener : ProgressListener
@@ -100,7 +101,7 @@ def parse_snapshot(
     extra_objects: Iterable[Mapping[str, Any]] = (),
     allow_empty: bool = False,
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
     documents: Documents | None = None,
@@ -133,7 +134,7 @@ def snapshot_of(
     *,
     name: str = "objects",
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
 ) -> Snapshot:
@@ -148,14 +149,14 @@ def snapshot_of(
 
 
 def _assemble(
-    objects: Objects, name: str, now: datetime | None, expand: bool, feature_gates: FeatureGates | None
+    objects: Objects, name: str, now: datetime | None, expand: bool | None, feature_gates: FeatureGates | None
 ) -> Snapshot:
     """Build the snapshot: resolve priorities and budgets, create missing pods, and translate gangs."""
     objects.set_aside()
     existing = objects.count(Pod)  # expansion appends its pods after these
     raised = [f"{item.kind} {item.key} to {minimum.replicas}" for minimum, item in apply_minimums(objects)]
-    if expand:
-        expand_controllers(objects, feature_gates)
+    if expand is not False:
+        expand_controllers(objects, feature_gates, only_new=expand is None)
     if now is None:
         now = objects.timestamps.newest
     elif now.tzinfo is None:
@@ -203,15 +204,17 @@ def _assemble(
         custom_resources=objects.custom_resources(),
     )
     rejections: list[str] = []
-    if expand:
+    claims = snapshot.persistent_volume_claims, snapshot.resource_claims
+    if expand is not False:
         new_claims = {claim.key for claim in snapshot.persistent_volume_claims if is_unsubmitted(claim)}
         snapshot = with_new_volumes(replace(snapshot, pods=pods[:existing]), new_claims)
-        snapshot, rejections = with_missing_claims(snapshot)
+        snapshot, rejections = with_missing_claims(snapshot, only_new=expand is None)
+    has_new_claims = claims != (snapshot.persistent_volume_claims, snapshot.resource_claims)
     if len(pods) > existing:
         snapshot, rejected_pods = with_new_pods(snapshot, pods[existing:])
         rejections += rejected_pods
     snapshot = translated(snapshot)
-    unexpanded = [] if expand else unexpanded_gaps(objects, snapshot.pods)
+    unexpanded = [] if expand else unexpanded_gaps(objects, (*snapshot.pods, *pods[existing:]))
     return replace(
         snapshot,
         unmodelled=tuple(
@@ -221,6 +224,7 @@ def _assemble(
         + newer_release_causes(servers | kubelets),
         gaps=(*input_gaps(objects, pods[:existing], owners, expand=expand), *unexpanded),
         expanded=frozenset(pod.key for pod in pods[existing:]),
+        is_expanded=has_new_claims or len(pods) > existing,
         notes=(
             *snapshot.notes,
             *(gap.cause for gap in unexpanded),

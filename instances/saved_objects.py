@@ -22,8 +22,8 @@ from .parsing.raw_objects import to_json_value
 from .parsing.timestamps import EPOCH
 
 
-def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) -> list[dict[str, Any]]:
-    """Return the objects in a file or folder without the fields that no model reads, each once.
+def raw_objects(*paths: str | Path, listener: ProgressListener = ignore_progress) -> list[dict[str, Any]]:
+    """Return the objects in files or folders without the fields that no model reads, each once.
 
     A SnapshotInfo with the time of the round and the input's gaps is appended, because dropped fields may
     hold the newest timestamp and the evidence of gaps.
@@ -33,6 +33,7 @@ def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) 
     InputError
         If `manifests.load_snapshot` would reject a single object.
     """
+    name = " ".join(map(str, paths))
     by_key: dict[tuple[str, str], dict[str, Any]] = {}
 
     def store(item: AnyObject, raw: dict[str, Any]) -> None:
@@ -41,15 +42,15 @@ def raw_objects(path: str | Path, listener: ProgressListener = ignore_progress) 
             orjson.dumps(reduced)
         except orjson.JSONEncodeError:
             message = "is nested too deeply or has a number too large for JSON; remove that field"
-            raise InputError(str(path), title(item), "", message) from None
+            raise InputError(name, title(item), "", message) from None
 
     objects = Objects(listener, store, defers_stored_errors=True)
     with bulk_allocation():
-        for file, content in read_files([path], listener):
+        for file, content in read_files(paths, listener):
             objects.add_file(file, content)
     objects.set_aside()
     if objects.skipped and not by_key:
-        raise InputError(str(path), "", "", "holds no manifest; name a dump of Kubernetes objects")
+        raise InputError(name, "", "", "holds no manifest; name a dump of Kubernetes objects")
     creators = objects.unread.saved
     manifests = [*by_key.values(), *chain.from_iterable(creators.values())]
     if not objects.of(SnapshotInfo):

@@ -62,11 +62,15 @@ class VerdictCondition(PlanModel):
 
 
 class LoadOptions(PlanModel):
-    """The arguments with which a result's input was loaded; `now` is in ISO 8601."""
+    """The arguments with which a result's input was loaded; `now` is in ISO 8601.
+
+    `expand_hand_written` is true if, without `expand`, hand-written objects got their pods or claims.
+    """
 
     kube_version: str | None = None
     now: str | None = None
     expand: bool = False
+    expand_hand_written: bool = False
     feature_gates: str = ""
     scheduler_profiles: dict[str, str] = {}
 

@@ -86,7 +86,9 @@ class Snapshot:
     limits : EvictionLimits
         Eviction limits for both schedulers.
     expanded : frozenset of str
-        The keys of the pods that `--expand` created.
+        The keys of the pods that were created for workloads when the input was loaded.
+    is_expanded : bool
+        Whether loading created any pod or claim, or bound a claim.
     weight_by : str
         The weight of placed pods: a resource, `annotation:KEY` or `gangs`. Empty counts pods only.
     is_weight_checked : bool
@@ -156,6 +158,7 @@ class Snapshot:
     asked: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
     expanded: frozenset[str] = field(default=frozenset(), compare=False, kw_only=True)
+    is_expanded: bool = field(default=False, compare=False, kw_only=True)
     weight_by: str = ""
     is_weight_checked: bool = field(default=False, compare=False, repr=False, kw_only=True)
     ignores_quotas: bool = False

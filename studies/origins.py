@@ -133,9 +133,8 @@ class Files:
         contents = self.contents or tuple(read_files([self.path]))
         paths = () if self.contents else (str(Path(self.path).absolute()),)
         documents = Documents(paths, self.contents)
-        return parse_snapshot(contents, name=name, feature_gates=gates, documents=documents), digest_of(
-            contents
-        )
+        snapshot = parse_snapshot(contents, name=name, expand=None, feature_gates=gates, documents=documents)
+        return snapshot, digest_of(contents)
 
 
 @dataclass(frozen=True)

@@ -93,7 +93,7 @@ def live_snapshot(
     target: Target,
     *,
     now: datetime | None = None,
-    expand: bool = False,
+    expand: bool | None = False,
     feature_gates: FeatureGates | None = None,
     listener: ProgressListener = ignore_progress,
     annotations: Collection[str] = (),

@@ -29,6 +29,19 @@ class MemberName(str):
     __slots__ = ()
 
 
+class BufferedPipe(str):
+    """The name of standard input or a pipe, with its files in memory, so that it can be read repeatedly."""
+
+    __slots__ = ("files",)
+    files: list[tuple[str, bytes]]
+
+    def __new__(cls, name: str) -> "BufferedPipe":
+        """Read the pipe to its end."""
+        pipe = super().__new__(cls, name)
+        pipe.files = list(read_files([name]))
+        return pipe
+
+
 def read_files(
     paths: Sequence[str | Path], listener: ProgressListener = ignore_progress
 ) -> Iterator[tuple[str, bytes]]:
@@ -42,6 +55,9 @@ def read_files(
         If a path is empty, does not exist or cannot be read, or a folder holds no manifest.
     """
     for path in paths:
+        if isinstance(path, BufferedPipe):
+            yield from path.files
+            continue
         if not str(path):
             raise KubestowError("an empty argument names no file or folder; the current folder is '.'")
         if str(path) == STANDARD_INPUT:

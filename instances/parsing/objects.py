@@ -27,6 +27,7 @@ from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.snapshot_info import SnapshotInfo
 from ...models.kubernetes.workload_kinds import KindTable, WorkloadKind, WorkloadKindSpec
+from ...models.lifecycle.owners import OWNER_MODELS
 from ...models.name_patterns import NamePattern
 from ...models.notes import Note
 from ...models.progress import ProgressListener, ignore_progress
@@ -70,6 +71,7 @@ T = TypeVar("T", bound=AnyObject)
 PROGRESS_INTERVAL: Final = 256
 # The resourceVersion of an object that has none, or that is in a file which the user named.
 _NO_VERSION: Final = 0
+_WORKLOADS: Final = (*OWNER_MODELS.values(), CustomWorkload)
 
 
 class Objects:
@@ -98,6 +100,8 @@ class Objects:
         Fields that the API does not define at their location.
     skipped : list of str
         Files in folders and archives that hold no Kubernetes objects.
+    stored_workloads : set of tuple of (str, str)
+        The kind and key of each workload that an API server has stored.
     timestamps : NewestTimestamp
         The newest timestamp of the objects that are read.
     rejected : list of tuple of (str, InputError)
@@ -139,6 +143,7 @@ class Objects:
         self._versions: dict[tuple[str, str], int] = {}  # (kind, key) -> highest resourceVersion
         self._changed: set[tuple[str, str]] = set()  # the objects that occur in several versions
         self.skipped: list[str] = []
+        self.stored_workloads: set[tuple[str, str]] = set()
         self._by_key: dict[tuple[str, str], tuple[str, str, Any]] = {}  # (kind, key) -> file, place, object
         self._generated: Counter[tuple[str, str]] = Counter()  # (kind, generateName) -> names so far
         self.name_patterns: dict[tuple[str, str], NamePattern] = {}
@@ -285,6 +290,8 @@ class Objects:
             return
         if item is not None:
             self._store(file, place, *item)
+            if isinstance(item[0], _WORKLOADS) and is_stored(raw):
+                self.stored_workloads.add((item[0].kind, item[0].key))
             if model is WorkloadKind:
                 self._read_declared()
 

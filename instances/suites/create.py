@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from ...models.errors import KubestowError
 from ...models.kubernetes.features import FeatureGates
 from .. import catalogue
+from ..sources import group_sources
 from .file import KIND, files_of
 
 if TYPE_CHECKING:
@@ -58,8 +59,16 @@ def new_suite(
         raise KubestowError("a suite requires files, not standard input (-)")
     document: dict[str, Any] = {"kind": KIND}
     document |= {name: value for name, value in fields.items() if value is not None}
-    document["instances"] = [_named(each, path.parent) for each in instances]
+    document["instances"] = [
+        _entry(each, path.parent) for each in group_sources(instances, keep_unreadable=True)
+    ]
     return path, best_known_path, document
+
+
+def _entry(sources: Sequence[str], folder: Path) -> str | dict[str, Any]:
+    """Return a suite's entry for the sources of one cluster. A bundled name can only come first."""
+    first, *others = (_named(each, folder) for each in sorted(sources, key=os.path.lexists))
+    return {"source": first, "combineWith": others} if others else first
 
 
 def _named(instance: str, folder: Path) -> str:

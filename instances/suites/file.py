@@ -228,11 +228,13 @@ def _files(
     name = section.text("name", "")
     section.text("family", "")  # only the reports of studies group instances
     version, gates = _version(section, version), {**gates, **_gates(section)}
-    section.close()
     folder = Path(file).parent
+    more = tuple(os.path.normpath(folder / each) for each in section.texts("combineWith"))
+    section.close()
     is_pattern = has_magic(source) and not (folder / source).exists()
     matches = sorted(glob(source, root_dir=folder, recursive=True)) if is_pattern else ()
-    return [_instance(each, name or each, file, version, gates) for each in matches or [source]]
+    found = (_instance(each, name or each, file, version, gates) for each in matches or [source])
+    return [replace(each, more_sources=more) for each in found]
 
 
 def _instance(

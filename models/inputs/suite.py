@@ -78,6 +78,8 @@ class SuiteInstance:
     generator : Source or None
         In place of `source`, a generator with one seed and one value of each argument; or a trace or a
         scenario, which stands for all its instances.
+    more_sources : tuple of str
+        The resolved paths of further files of the same cluster.
     """
 
     name: str
@@ -87,6 +89,7 @@ class SuiteInstance:
     detect_release: bool = False
     gates_on: tuple[str, ...] = ()
     generator: Source | None = None
+    more_sources: tuple[str, ...] = ()
 
     @property
     def gates(self) -> str:

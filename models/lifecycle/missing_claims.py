@@ -45,9 +45,12 @@ def pods_awaiting_claims(snapshot: Snapshot, pods: Iterable[Pod]) -> list[str]:
     return [key for key, claims in missing if claims and factory.quotas.admissible_copies(claims)[0]]
 
 
-def with_missing_claims(snapshot: Snapshot) -> tuple[Snapshot, list[str]]:
-    """Create the missing claims; return the new snapshot and notes on those that a quota rejects."""
-    pods = pods_lacking_claims(snapshot)
+def with_missing_claims(snapshot: Snapshot, *, only_new: bool = False) -> tuple[Snapshot, list[str]]:
+    """Create the missing claims; return the new snapshot and notes on those that a quota rejects.
+
+    `only_new` skips the pods that have a UID, whose claims may exist outside the input.
+    """
+    pods = [pod for pod in pods_lacking_claims(snapshot) if not (only_new and pod.metadata.uid)]
     if not pods:
         return snapshot, []
     factory, existing = PodFactory(snapshot), _ExistingClaims(snapshot)

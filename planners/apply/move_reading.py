@@ -74,7 +74,7 @@ def moves_of(
     if isinstance(answer, Drain) and answer.verdict != "possible":
         raise InputError(file, "", "verdict", f"is {answer.verdict}; only a possible drain can be applied")
     if NEW_PODS_RUN in answer.assumptions:
-        message = "moves pods that do not exist yet; create them, and plan again without --expand"
+        message = "moves pods that do not exist yet; create them, and plan again on a snapshot"
         raise InputError(file, "", "", message)
     steps = answer.steps if isinstance(answer, Drain) else answer.optimal.steps
     if answer.execution is None:

@@ -95,7 +95,11 @@ def loaded(case: Case, original: Snapshot) -> Snapshot:
     """Read a case with the settings of the original round; raise KubestowError if it is invalid."""
     contents = ((original.name, orjson.dumps({"apiVersion": "v1", "kind": "List", "items": case})),)
     snapshot = parse_snapshot(
-        contents, name=original.name, feature_gates=original.feature_gates, documents=Documents((), contents)
+        contents,
+        name=original.name,
+        expand=None,
+        feature_gates=original.feature_gates,
+        documents=Documents((), contents),
     )
     settings = ("kube_version", "limits", "weight_by", "ignores_quotas")
     return replace(snapshot, release_note="", **{name: getattr(original, name) for name in settings})

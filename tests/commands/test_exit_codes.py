@@ -157,7 +157,7 @@ def test_bad_usage_exits_2_with_one_line_and_no_output(arguments, message):
     [
         (["--no-such-option"], "kubestow"),
         (["no-such-command"], "kubestow"),
-        (["compare", "a", "b"], "kubestow compare"),
+        (["compare", "guard-service", "guard-training-job"], "kubestow compare"),
         (["compare", "-l"], "kubestow compare"),
         (["solve", "-q", "-v"], "kubestow solve"),
         (["hints"], "kubestow hints"),
@@ -273,7 +273,7 @@ def test_billion_replicas_are_rejected(command):
     assert result.stdout == ""
     assert result.stderr == (
         "kubestow: error: -: Deployment default/d: spec.replicas: "
-        "would bring --expand to 1000000000 pods; the limit is 150000\n"
+        "would bring the created pods to 1000000000; the limit is 150000\n"
     )
 
 

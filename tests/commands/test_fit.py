@@ -127,7 +127,7 @@ def test_template_comes_from_standard_input(run_fit):
         pytest.param(
             "@pod", ("--evict", "--no-evictions"), "cannot be combined", id="--evict with --no-evictions"
         ),
-        pytest.param("web", ("-",), "takes one INSTANCE", id="two instances"),
+        pytest.param("web", ("guard-service",), "takes one INSTANCE", id="two instances"),
     ],
 )
 def test_invalid_template_is_one_line_error(template, options, message, run_fit):

@@ -20,10 +20,9 @@ def test_page_says_what_is_not_modelled(command, tmp_path):
 
 
 @pytest.mark.parametrize("command", ["solve", "compare"])
-def test_cluster_split_over_arguments_gets_folder_hint(command, tmp_path, monkeypatch):
+def test_cluster_split_over_arguments_is_combined(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("nodes.json").write_text(json.dumps(nodes(a1x=1)))
     Path("pods.json").write_text(json.dumps(pods("web", 1)))
     result = CliRunner().invoke(main, [command, "nodes.json", "pods.json"])
-    assert result.stderr.count("pass their folder") == 1
-    assert "Bind now (1 pod)" in CliRunner().invoke(main, [command, "."]).stdout
+    assert "Bind now (1 pod)" in result.stdout

@@ -149,7 +149,7 @@ def test_figure_is_drawn_without_page(folder):
         ),
         pytest.param(
             ["plan.json", "-o", "-", "--instance", "cluster.yaml", "--instance", "other.yaml"],
-            "--instance names one instance",
+            "report takes one INSTANCE",
             id="two instances",
         ),
         pytest.param(

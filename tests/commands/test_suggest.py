@@ -94,7 +94,9 @@ def test_suggestion_adds_node_from_node_group(tmp_path):
     [
         pytest.param(["suggest-cordon"], "one POD or GROUP or --all-pending", id="no pod"),
         pytest.param([], "one POD or GROUP or --all-pending", id="no arguments"),
-        pytest.param(["a", "b", "c"], "expected one INSTANCE", id="two instances"),
+        pytest.param(
+            ["guard-service", "guard-training-job", "c"], "expected one INSTANCE", id="two instances"
+        ),
         pytest.param(["suggest-cordon", "web-9"], "there is no pod 'web-9'", id="unknown pod"),
         pytest.param(["suggest-cordon", "web-0"], "is already on node n-1", id="running pod"),
     ],

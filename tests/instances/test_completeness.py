@@ -201,7 +201,7 @@ def test_expand_applies_an_autoscalers_minimum(tmp_path, replicas, scaler, expec
 def test_snapshot_keeps_the_gaps_and_minimums_of_its_source(tmp_path, anonymise):
     objects = [*NODES, WEB, workload("Deployment", "shop/web"), autoscaler(minReplicas=3, maxReplicas=9)]
     source, output = load_objects(tmp_path, *objects), str(tmp_path / "saved.json")
-    save_snapshot(source.name, output, "", ignore_progress, anonymise=anonymise)
+    save_snapshot([source.name], output, "", ignore_progress, anonymise=anonymise)
     saved = ks.load(output)
     assert set(gaps(saved)) == {"pods", "budgets", "future-pods"}
     assert saved.snapshot.deployments[0].spec.replicas == 3

@@ -180,7 +180,7 @@ def test_spark_pods_request_their_memory_overhead():
 def test_snapshot_keeps_user_defined_kinds(tmp_path, anonymise):
     source, saved = tmp_path / "in.json", tmp_path / "out.json"
     source.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": [RENDER, RENDER_KIND]}))
-    save_snapshot(str(source), str(saved), "", ignore_progress, anonymise=anonymise)
+    save_snapshot([str(source)], str(saved), "", ignore_progress, anonymise=anonymise)
     snapshot = load_snapshot(saved)
     assert (len(snapshot.pods), len(snapshot.pod_groups)) == (3, 1)
     assert any(name in saved.read_text() for name in ("Render", "acme", "example.com")) != anonymise

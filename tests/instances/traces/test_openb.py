@@ -227,7 +227,7 @@ def test_invalid_options_raise(text, message):
     [
         (["solve", "--format", "openb", str(NODES)], "takes two files, NODES.csv and PODS.csv, not 1"),
         (["solve", "--format-options", "nodes=1"], "requires --format openb"),
-        (["compare", "a.yaml", "b.yaml"], "compare takes one INSTANCE"),
+        (["compare", "guard-service", "guard-training-job"], "compare takes one INSTANCE"),
         (["solve", "--format", "openb", str(NODES), "no-such.csv"], "no-such.csv: no such file or folder"),
     ],
 )
