@@ -12,6 +12,7 @@ from ..instances.generators.registry import generate
 from ..instances.live.cluster import Target, connected
 from ..instances.live.fetch import ClusterReader
 from ..instances.saved_objects import raw_objects
+from ..models.errors import KubestowError
 from ..models.progress import ProgressListener
 from ..reports.files.manifests import format_of, prepare_folder, write_manifests
 from ..reports.files.snapshot_file import snapshot_file
@@ -39,7 +40,10 @@ def save_snapshot(
     anonymise: bool,
     force: bool = False,
 ) -> Saved:
-    """Write the scheduling state of a live cluster or of some files, without secrets."""
+    """Write the scheduling state of a live cluster or of some files, without secrets.
+
+    `force` lets the output replace an input, and keep the names that cannot be anonymised.
+    """
     reader, anonymiser = None, Anonymiser()
     with ExitStack() as stack:
         if isinstance(source, Target):
@@ -54,6 +58,8 @@ def save_snapshot(
         writer = stack.enter_context(snapshot_file(output, force=force))
         for item in items:
             writer.add(item)
+        if anonymiser.notes and not force:
+            raise KubestowError(f"--anonymise: {anonymiser.notes[0]}; pass --force to write them as they are")
     notes = anonymiser.notes if anonymise else ()
     if reader is None:
         return Saved(writer.number, notes)

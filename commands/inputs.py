@@ -342,8 +342,8 @@ def source_groups(arguments: Sequence[str], cli_options: Mapping[str, Any]) -> l
     from ..instances.sources import group_sources
 
     # Grouping reads the sources, which a pipe allows only once.
-    known: dict[tuple[str, ...], list[tuple[str, ...]]]
-    known = click.get_current_context().meta.setdefault(_GROUPS_KEY, {})
+    meta = click.get_current_context().meta
+    known: dict[tuple[str, ...], list[tuple[str, ...]]] = meta.setdefault(_GROUPS_KEY, {})
     if (key := tuple(arguments)) not in known:
         known[key] = group_sources(arguments or catalogue.names()[:1])
     return known[key]

@@ -19,7 +19,6 @@ import click
 
 from ..models.held_interrupts import holding_interrupts
 from ..models.memory import bulk_allocation
-from .group import print_stderr
 from .help import RAW_ARGUMENTS_KEY, shared_option
 from .inputs import write_notes
 from .options import options
@@ -342,10 +341,10 @@ _POD_OPTIONS: Final = (
 )
 
 
-def warn_if_format(file: str | None) -> None:
-    """Warn if `-o` names a file, but was given a value that other commands take as a format."""
+def reject_format_as_file(file: str | None) -> None:
+    """Refuse a value that other commands take as a format, if `-o` names a file."""
     if file in ("json", "yaml", "wide", "name", "table", "csv", "html"):
-        print_stderr(f"warning: here -o names a file, not a format: writing ./{file}; use -o - for stdout")
+        raise click.UsageError(f"here -o names a file, not a format; write -o - for stdout, or -o ./{file}")
 
 
 def input_arguments(instances: Sequence[str]) -> str:

@@ -138,11 +138,15 @@ def init(suite: str, instances: tuple[str, ...], printing: Printing, **cli_optio
     """Create a suite and record its first results.
 
     The suite stores --scheduler, so that `run` and `check` run it. Paths are stored relative to the suite
-    file. Existing files are never overwritten.
+    file. Existing files are never overwritten. Without --time-limit, the suite has a work limit of 60.
     """
     from ..api.suites import first_run
     from ..reports.studies.regress import created_report, losses_to_greedy, never_ran
 
+    if not was_given("time_limit") and cli_options["work_limit"] is None:
+        cli_options["work_limit"] = cli_options[
+            "time_limit"
+        ]  # so that a slower machine gets the same results
     read_search_options(cli_options)  # validate before anything is read
     with observed(announce=status) as progress:
         solved = first_run(suite, instances, cli_options, scheduler_of(cli_options), progress)

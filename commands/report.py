@@ -9,7 +9,7 @@ import click
 from .help import Command
 from .inputs import complete_instance, input_options, reject_repeated_stdin, single_cluster
 from .options import FILE
-from .printing import input_arguments, warn_if_format
+from .printing import input_arguments, reject_format_as_file
 from .stderr import note, progress_display, verbosity_options
 
 if TYPE_CHECKING:
@@ -134,7 +134,7 @@ def report(
 def _write(output: str, text: str) -> None:
     from ..models.output_file import output_file
 
-    warn_if_format(output)
+    reject_format_as_file(output)
     with output_file(output) as file:
         file.write(text)
 

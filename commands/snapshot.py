@@ -10,7 +10,7 @@ from .group import INCOMPLETE, exit_with
 from .help import Command
 from .inputs import complete_instance, stdin_once, write_notes
 from .live import cluster_options, kinds_option, target_of
-from .printing import parse_namespace, warn_if_format
+from .printing import parse_namespace, reject_format_as_file
 from .stderr import note, progress_display, status, verbosity_options
 
 
@@ -52,7 +52,9 @@ Examples:
     show_default=True,
     help="Output file (.gz to compress), or `-` for standard output.",
 )
-@click.option("--force", is_flag=True, help="Let the output replace a file that is read.")
+@click.option(
+    "--force", is_flag=True, help="Write even over an input, or with names that cannot be anonymised."
+)
 @verbosity_options
 def take(
     files: tuple[str, ...],
@@ -69,7 +71,7 @@ def take(
     """
     from ..api.saving import save_snapshot
 
-    warn_if_format(output)
+    reject_format_as_file(output)
     for name, value in {"namespace": namespace, **cli_options}.items():
         if value and files:
             raise click.UsageError(f"--{name} requires a live cluster; omit it or the FILE")

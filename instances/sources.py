@@ -26,7 +26,9 @@ def group_sources(arguments: Sequence[str], *, keep_unreadable: bool = False) ->
     """
     if len(arguments) == 1:
         return [tuple(arguments)]
-    sources, unreadable, whole, partial = [], [], [], []
+    sources, unreadable = [], []
+    whole: list[str] = []
+    partial: list[str] = []
     for source in arguments:
         try:
             if not can_read_again([catalogue.locate(source)]):

@@ -211,8 +211,9 @@ def test_spellings_are_equivalent(command, new, old):
     assert parse(command, new.split()).params == parse(command, old.split()).params
 
 
-def test_format_given_as_file_name_gets_warning(tmp_path, monkeypatch):
+def test_format_given_as_file_name_is_refused(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     result = CliRunner().invoke(main, ["snapshot", "guard-service", "-o", "json"])
     assert "names a file, not a format" in result.stderr
-    assert (tmp_path / "json").exists()
+    assert result.exit_code == 2
+    assert not (tmp_path / "json").exists()

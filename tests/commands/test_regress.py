@@ -88,7 +88,7 @@ def test_init_writes_instances_and_options(initial_suite):
     assert document == {
         "formatVersion": 1,
         "kind": "Suite",
-        "timeLimit": 60.0,
+        "workLimit": 60.0,
         "workers": 1,
         "seed": 0,
         "instances": ["../full.yaml", "../free.yaml", "../trap.yaml"],

@@ -17,12 +17,15 @@ from support.generators.metamorphic import to_documents
 from support.generators.rounds import small, tiny
 from support.generators.volumes import tiny_volumes
 
+from kubestow.api.saving import save_snapshot
 from kubestow.instances import catalogue
 from kubestow.instances.anonymous.pseudonyms import CATEGORIES, Pseudonyms
 from kubestow.instances.anonymous.snapshot import Anonymiser, anonymous
 from kubestow.instances.manifests import load_snapshot, snapshot_of
 from kubestow.instances.saved_objects import raw_objects
+from kubestow.models.errors import KubestowError
 from kubestow.models.lifecycle.daemons import is_mirror
+from kubestow.models.progress import ignore_progress
 from kubestow.solver.api import solve, solve_greedy_round
 
 PUBLIC_NAMES = {
@@ -481,3 +484,15 @@ def test_kai_priority_label_follows_its_class():
     labels = {"kai.scheduler/queue": "acme", "priorityClassName": "urgent"}
     objects = [manifest_of("PriorityClass", "urgent", "scheduling.k8s.io/v1", value=7), pod(labels=labels)]
     assert snapshot_of(objects).pods[0].priority == snapshot_of(anonymised(objects)).pods[0].priority == 7
+
+
+def test_snapshot_with_names_that_must_stay_is_written_only_if_forced(tmp_path):
+    kind = manifest_of("DeviceClass", "gpu", "resource.k8s.io/v1")
+    kind["spec"] = {"selectors": [{"cel": {"expression": 'device.driver.startsWith("gpu.acme")'}}]}
+    source, output = tmp_path / "class.json", tmp_path / "shared.json"
+    source.write_text(json.dumps(kind))
+    with pytest.raises(KubestowError, match=r"are not anonymised.*pass --force"):
+        save_snapshot([str(source)], str(output), "", ignore_progress, anonymise=True)
+    assert not output.exists()
+    save_snapshot([str(source)], str(output), "", ignore_progress, anonymise=True, force=True)
+    assert "gpu.acme" in output.read_text()
