@@ -224,7 +224,7 @@ def _options(suite: Suite) -> SolveOptions:
         work_limit=suite.work_limit,
         seed=suite.seed,
         prefer=suite.prefer,
-        limits=EvictionLimits(rights=suite.rights),
+        limits=EvictionLimits(rights=suite.rights, disruption=suite.disruption),
     )
     return options if suite.workers is None else replace(options, workers=suite.workers)
 
@@ -340,6 +340,8 @@ def _solve_arguments(suite: Suite, instance: SuiteInstance) -> list[str]:
     rules = {"kube-version": instance.kube_version.value, "feature-gates": instance.gates}
     if suite.rights != "full":  # earlier releases lack the flag
         rules["rights"] = suite.rights
+    if suite.disruption != "greedy":
+        rules["disruption"] = suite.disruption
     if instance.detect_release:
         del rules["kube-version"]
     flags = [f"--{name}={value}" for name, value in {**effort, **rules}.items()]

@@ -26,7 +26,7 @@ _SECTIONS: Final = {
         "--live --context --kubeconfig --expand --kube-version --feature-gates --scheduler-profile --now "
         "--ignore-quotas --assume-harmless --kinds --format --format-options"
     ),
-    "Evictions": "--no-evictions --max-evictions --max-violations --never-evict --rights",
+    "Evictions": "--no-evictions --max-evictions --max-violations --never-evict --disruption --rights",
     "Movable pods": "--delete-emptydir-data --never-move --ignore-host-path --ignore-annotations",
     "Shrinking": "--shrink --shrink-time-limit",
     "Model export": "--export-model --export-tier",

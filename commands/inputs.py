@@ -243,7 +243,7 @@ limit_options = options(
         "--max-violations",
         type=click.IntRange(min=0),
         metavar="N",
-        help="Let at most N evictions violate a PodDisruptionBudget.  [default: any number]",
+        help="Let at most N evictions violate a PodDisruptionBudget.  [default: see --disruption]",
     ),
     click.option(
         "--never-evict",
@@ -252,6 +252,13 @@ limit_options = options(
         callback=parse_pods,
         help="Never evict pods that match this selector; NAMESPACE: matches a whole namespace. May be "
         "repeated.",
+    ),
+    click.option(
+        "--disruption",
+        type=click.Choice(("greedy", "any")),
+        default="greedy",
+        show_default=True,
+        help="Let the optimum violate PDBs and evict protected pods only as far as greedy does, or freely.",
     ),
     click.option(
         "--rights",
@@ -453,7 +460,7 @@ def limits_of(cli_options: Mapping[str, Any]) -> EvictionLimits:
             raise click.UsageError(f"--no-evictions and --max-evictions {evictions} cannot be combined")
         evictions = 0
     return EvictionLimits(
-        evictions, cli_options["max_violations"], cli_options["never_evict"], cli_options["rights"]
+        evictions, *(cli_options[name] for name in ("max_violations", "never_evict", "rights", "disruption"))
     )
 
 

@@ -15,6 +15,7 @@ from ..framework.cycle.runtime import framework_for
 from ..framework.dra.extended import device_backed_resources, nodes_with_allocatable
 from ..framework.index.caches import Dependency, cached
 from ..framework.index.signature import signature
+from ..framework.planning.default_limits import default_limits
 from ..framework.planning.measures.custom_tiers import custom_tiers
 from ..framework.planning.measures.weights import weights_of
 from ..framework.plugins.node_resources_fit import resource_demand
@@ -60,7 +61,7 @@ def build_problem(
     return problem
 
 
-@cached(Dependency.STRUCTURE, any_queue=True)
+@cached(Dependency.STRUCTURE | Dependency.LIMITS, any_queue=True)
 def tier_costs(cluster: Cluster) -> dict[str, TierCosts | None]:
     """Return the `Problem.tier_costs` of a round, which also hold for its parts."""
     tiers = [tier for tier in custom_tiers(cluster).values() if tier.encode and not tier.traits]
@@ -101,6 +102,7 @@ def _grouped(
         classes=(),
         victims=victims,
         budgets=all_budgets,
+        caps=tuple(default_limits(cluster).caps) if mobility is None else (),
         devices=devices,
         mobility=mobility,
         levels=cluster.levels,

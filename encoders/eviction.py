@@ -19,6 +19,9 @@ Terminating pods cost nothing, and need a preemptor of higher priority only if t
 (`models.eviction_limits`) exclude protected pods from the victims, and add global rows:
 
     Σ evicted[v] <= evictions,    Σ violating[v] <= violations
+    Σ over the victims v that PDB b covers of evicted[v] <= cap(b)     (`framework.planning.default_limits`)
+
+If cap(b) is disruptionsAllowed(b), its row replaces that of the PDB.
 
 A pod with a *queue class* may be evicted only by pods of the job queues that list this class.
 
@@ -31,6 +34,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..framework.definitions import names
+from ..framework.planning.default_limits import default_limits
 from ..framework.rules.eviction_units import preemptor_nodes
 from ..framework.rules.queue_preemption import may_evict, preempts_by_priority, queue_class_of
 from ..models import tiers
@@ -149,8 +153,8 @@ def _budget_rows(ctx: Context, preemptors: _Preemptors) -> dict[int, cp_model.In
 def _limit_rows(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
     """Add the rows of the limits on evictions."""
     limits = ctx.problem.cluster.snapshot.limits
-    if limits.evictions is not None:
-        ctx.at_most(ctx.evicted(_counted_victims(ctx.problem)), limits.evictions, name="limit[evictions]")
+    for limit in eviction_limits(ctx.problem):
+        ctx.at_most(ctx.evicted(limit.victims), limit.maximum, name=f"limit[{limit.name}]")
     if limits.violations is not None:
         violations = Terms()
         for v in ctx.problem.victims:
@@ -159,9 +163,25 @@ def _limit_rows(ctx: Context, violating: dict[int, cp_model.IntVar]) -> None:
         ctx.at_most(violations, limits.violations, name="limit[violations]")
 
 
-def _counted_victims(problem: Problem) -> list[VictimClass]:
-    """Return the victims whose eviction counts towards the limit: those not already terminating."""
-    return [v for v in problem.victims if not v.terminating]
+class EvictionLimit(NamedTuple):
+    """A hard limit on the evictions among some victims. `name` is that of its row in certificates."""
+
+    name: str
+    maximum: int
+    victims: list[VictimClass]
+
+
+def eviction_limits(problem: Problem) -> Iterator[EvictionLimit]:
+    """Yield the limit on all evictions, if there is one, and each cap of a PDB that could be exceeded."""
+    if (maximum := problem.cluster.snapshot.limits.evictions) is not None:
+        yield EvictionLimit("maxEvictions", maximum, [v for v in problem.victims if not v.terminating])
+    counted: dict[int, list[VictimClass]] = {}
+    for v in problem.victims if problem.caps else ():
+        for cap in v.cap_indices:
+            counted.setdefault(cap, []).append(v)
+    for cap, victims in counted.items():
+        if sum(v.size for v in victims) > problem.caps[cap]:
+            yield EvictionLimit(default_limits(problem.cluster).row_name(cap), problem.caps[cap], victims)
 
 
 def _violating(ctx: Context, preemptors: _Preemptors, v: VictimClass) -> cp_model.IntVar:
@@ -251,9 +271,9 @@ def couplings(problem: Problem) -> Iterator[Tie]:
     for _, victims in violable:
         yield Tie((), victims)
     limits = problem.cluster.snapshot.limits
-    counted = _counted_victims(problem)
-    if limits.evictions is not None and sum(v.size for v in counted) > limits.evictions:
-        yield Tie((), counted)
+    for limit in eviction_limits(problem):
+        if sum(v.size for v in limit.victims) > limit.maximum:
+            yield Tie((), limit.victims)
     may_violate = {v.index: v for _, victims in violable for v in victims}
     if limits.violations is not None and sum(v.size for v in may_violate.values()) > limits.violations:
         yield Tie((), list(may_violate.values()))

@@ -105,9 +105,12 @@ class VictimClass:
     min_priority_to_violate_pdb : int or None
         `allowDisruptionByPriorityGreaterThanOrEqual` (KEP-4664).
     pdb_indices : tuple of int
-        The PodDisruptionBudgets that an eviction counts against, as indices into `Problem.budgets`.
+        The PodDisruptionBudgets that an eviction counts against and may violate, as indices into
+        `Problem.budgets`.
     unit : int or None
         The index of the pod group with which they are evicted as a whole, if there is one.
+    cap_indices : tuple of int
+        The default limits of PDBs that count an eviction, as indices into `Problem.caps`.
     """
 
     index: int
@@ -120,6 +123,7 @@ class VictimClass:
     min_priority_to_violate_pdb: int | None
     pdb_indices: tuple[int, ...]
     unit: int | None = None
+    cap_indices: tuple[int, ...] = ()
 
     @property
     def pod(self) -> int:
@@ -167,6 +171,8 @@ class Problem:
 
     Attributes
     ----------
+    caps : tuple of int
+        The most evictions that the default limits allow for each PDB (`framework.planning.default_limits`).
     devices : DeviceProblem or None
         The devices and ResourceClaims, if the round needs any.
     mobility : Mobility or None
@@ -198,6 +204,7 @@ class Problem:
     optional: frozenset[int] = frozenset()
     partial: bool = False
     tier_costs: dict[str, TierCosts | None] = field(default_factory=dict)
+    caps: tuple[int, ...] = ()
     _memo: dict[Hashable, Any] = field(default_factory=dict, init=False, repr=False)
 
     def memo(self, key: Hashable, make: Callable[[], T]) -> T:

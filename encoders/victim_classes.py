@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ..framework.planning.default_limits import default_limits, has_default_limits
 from ..framework.planning.measures.preferences import occupancy_test
 from ..framework.planning.rights.obstacles import never_needed_mask
-from ..framework.rules.budgets import charged_budgets
 from ..framework.rules.eviction_limits import never_evict_mask
 from ..framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ..framework.rules.preemptor_priority import min_preemptor_priority
@@ -64,8 +64,13 @@ def preemptible_classes(
     victims = _preemptible_pods(cluster, state, _preemptor_reach(cluster, preemptors))
     claims, is_occupying = _reserved_claims(state), occupancy_test(cluster)
 
+    limits = default_limits(cluster)
+
     def charged_pdbs(i: int) -> tuple[int, ...]:
-        return () if cluster.pods[i].terminating else tuple(charged_budgets(cluster, i))
+        return () if cluster.pods[i].terminating else tuple(limits.violable_budgets(i))
+
+    def caps_of(i: int) -> tuple[int, ...]:
+        return tuple(limits.caps_of(i))
 
     unit_of = {i: unit.index for unit in eviction_units(cluster) for i in unit.evicted_together}.get
 
@@ -73,6 +78,7 @@ def preemptible_classes(
         return (
             unit_of(i),
             charged_pdbs(i),
+            caps_of(i),
             is_occupying(i),
             min_preemptor_priority(cluster, i),
             claims.get(i, ()),
@@ -85,7 +91,7 @@ def preemptible_classes(
     members: dict[Hashable, list[int]] = {}
     for i, key in with_checkpoints(zip(victims, keys, strict=True), 1):
         members.setdefault(i if n_pods[key] == 1 else (key, traits(i)), []).append(i)
-    return _victim_classes(cluster, state, members.values(), charged_pdbs, unit_of, listener)
+    return _victim_classes(cluster, state, members.values(), charged_pdbs, caps_of, unit_of, listener)
 
 
 def moving_classes(
@@ -102,7 +108,8 @@ def moving_classes(
         info = cluster.pods[i]
         key = node_of[i], pdbs[i], class_key(replacement), info.count_class, info.usage, claims.get(i, ())
         members.setdefault(key, []).append(i)
-    return _victim_classes(cluster, state, members.values(), pdbs.__getitem__, lambda _: None, listener)
+    classes = members.values()
+    return _victim_classes(cluster, state, classes, pdbs.__getitem__, lambda _: (), lambda _: None, listener)
 
 
 def _preemptor_reach(cluster: Cluster, preemptors: Iterable[tuple[int, Bools]]) -> _PreemptorReach:
@@ -149,6 +156,9 @@ def _preemptible_pods(cluster: Cluster, state: State, reach: _PreemptorReach) ->
             is_evictable[ordinary] = priorities[ordinary] < evicts_below
     if (protected := never_evict_mask(cluster)) is not None:
         is_evictable &= ~protected
+    if has_default_limits(cluster):
+        candidates = np.flatnonzero(is_evictable).tolist()
+        is_evictable[list(filter(default_limits(cluster).forbids, with_checkpoints(candidates, 1)))] = False
     if is_held(cluster):
         is_evictable &= ~never_needed_mask(cluster)
     for unit in eviction_units(cluster):
@@ -163,6 +173,7 @@ def _victim_classes(
     state: State,
     members: Collection[list[int]],
     pdbs_of: Callable[[int], tuple[int, ...]],
+    caps_of: Callable[[int], tuple[int, ...]],
     unit_of: Callable[[int], int | None],
     listener: ProgressListener,
 ) -> tuple[VictimClass, ...]:
@@ -191,6 +202,7 @@ def _victim_classes(
                 first.min_priority_to_violate_pdb,
                 pdbs_of(i),
                 unit_of(i),
+                caps_of(i),
             )
         )
     return tuple(classes)

@@ -1,20 +1,20 @@
 """Limits on a round's evictions: their number, budget violations and protected pods.
 
-Limits are hard constraints for the solver and for the simulated kube-scheduler (docs/model.md, "Limits on
-evictions"). `EvictionLimits` has parsed selectors. A plan document stores the same limits as `Limits`, with
-selectors as strings; `document` and `from_document` convert between the two.
+The user's limits are hard constraints for the solver and for the simulated kube-scheduler, whose run then
+sets the default limits (docs/model.md, "Limits on evictions"). `EvictionLimits` has parsed selectors. A plan
+document stores the same limits as `Limits`; `document` and `from_document` convert between the two.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from typing import get_args
 
 from .errors import KubestowError
 from .kubernetes.label_selectors import CompiledSelector
-from .plan import Limits, Plan, Rights
+from .plan import Disruption, DisruptionLimits, Limits, Plan, Rights
 from .released_names import with_released_names
 from .selector_text import parse_selector
 from .validation.creation.names import label_name_error
@@ -69,10 +69,31 @@ class PodSelector:
         return f"{self.namespace}:{self.labels}" if self.namespace else self.labels
 
 
+@dataclass(frozen=True)
+class GreedyHarm:
+    """The harm that greedy does in a round, and that a plan may therefore do by default.
+
+    Attributes
+    ----------
+    pdb_evictions : frozenset of (str, int)
+        Each PodDisruptionBudget that it exceeds, with the number of its pods that it evicts.
+    protected_victims : frozenset of str
+        The protected pods that it evicts.
+    """
+
+    pdb_evictions: frozenset[tuple[str, int]] = frozenset()
+    protected_victims: frozenset[str] = frozenset()
+
+    def union(self, other: GreedyHarm) -> GreedyHarm:
+        """Return the harm that allows whatever one of two does."""
+        largest = dict(sorted(self.pdb_evictions | other.pdb_evictions))
+        return GreedyHarm(frozenset(largest.items()), self.protected_victims | other.protected_victims)
+
+
 @with_released_names
 @dataclass(frozen=True)
 class EvictionLimits:
-    """Limits on a round's evictions; falsy if there are none.
+    """Limits on a round's evictions; falsy if they are the defaults.
 
     Attributes
     ----------
@@ -84,16 +105,24 @@ class EvictionLimits:
         Protected pods. Groups that would be evicted as a whole with them are protected too.
     rights : str
         `kube-scheduler` holds the optimum to the preemptions that kube-scheduler makes; `full` does not.
+    disruption : str
+        `greedy` lets the optimum violate PDBs and evict protected pods only as far as greedy does; `any`
+        lifts these default limits.
+    greedy_harm : GreedyHarm or None
+        Fixes the default limits. Normally None, so that greedy's run of each round sets them.
     """
 
     evictions: int | None = None
     violations: int | None = None
     never: tuple[PodSelector, ...] = ()
     rights: Rights = "full"
+    disruption: Disruption = "greedy"
+    greedy_harm: GreedyHarm | None = field(default=None, repr=False)
 
     def __post_init__(self) -> None:
-        if self.rights not in get_args(Rights):
-            raise KubestowError(f"rights: {self.rights!r} is not one of {', '.join(get_args(Rights))}")
+        for name, choices in (("rights", get_args(Rights)), ("disruption", get_args(Disruption))):
+            if (value := getattr(self, name)) not in choices:
+                raise KubestowError(f"{name}: {value!r} is not one of {', '.join(choices)}")
 
     @classmethod
     def of(cls, plan: Plan) -> EvictionLimits:
@@ -104,24 +133,27 @@ class EvictionLimits:
         KubestowError
             If one of its pod selectors is invalid.
         """
-        if plan.limits is None:
-            return cls()
         try:
-            return cls.from_document(plan.limits)
+            return cls.from_document(plan.limits or Limits())
         except ValueError as error:
             raise KubestowError(f"{plan.instance}: limits.neverEvict: {error}") from None
 
     def document(self) -> Limits | None:
-        """Return the limits in document form; None if there are none."""
-        if not self:
-            return None
-        never = tuple(str(pods) for pods in self.never)
-        return Limits(
+        """Return the limits in document form; None if there are none. Default limits must be fixed first."""
+        harm = self.greedy_harm if self.disruption == "greedy" and self.evictions != 0 else None
+        limits = Limits(
             max_evictions=self.evictions,
             max_violations=self.violations,
-            never_evict=never,
+            never_evict=tuple(str(pods) for pods in self.never),
             rights=None if self.rights == "full" else self.rights,
+            disruption=None
+            if harm is None
+            else DisruptionLimits(
+                pdb_evictions=dict(sorted(harm.pdb_evictions)),
+                protected_victims=tuple(sorted(harm.protected_victims)),
+            ),
         )
+        return None if limits == Limits() else limits
 
     @classmethod
     def from_document(cls, limits: Limits) -> EvictionLimits:
@@ -133,11 +165,20 @@ class EvictionLimits:
             If one of its pod selectors is invalid.
         """
         never = tuple(map(PodSelector.parse, limits.never_evict))
-        return cls(limits.max_evictions, limits.max_violations, never, limits.rights or "full")
+        stated = cls(limits.max_evictions, limits.max_violations, never, limits.rights or "full", "any")
+        if (harm := limits.disruption) is None:
+            return stated
+        greedy_harm = GreedyHarm(frozenset(harm.pdb_evictions.items()), frozenset(harm.protected_victims))
+        return replace(stated, disruption="greedy", greedy_harm=greedy_harm)
 
     def __bool__(self) -> bool:
-        """Whether there is any limit."""
+        """Whether any limit differs from its default."""
         return self != EvictionLimits()
+
+    @property
+    def has_user_limits(self) -> bool:
+        """Whether there is a limit besides the default ones."""
+        return bool(replace(self, disruption="greedy", greedy_harm=None))
 
     def spares(self, namespace: str, labels: Mapping[str, str]) -> bool:
         """Whether a pod is never evicted."""

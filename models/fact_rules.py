@@ -125,6 +125,8 @@ FactRule = Literal[
     "devices",
     "device-constraint",
     "guarded",
+    "default-limit",
+    "protected-pod",
     "violation-limit",
     "eviction-limit",
     "claim-elsewhere",

@@ -14,7 +14,7 @@ from collections.abc import Iterable
 from itertools import groupby
 from typing import TYPE_CHECKING, Any, Literal
 
-from pydantic import SerializerFunctionWrapHandler, model_serializer
+from pydantic import Field, SerializerFunctionWrapHandler, model_serializer
 
 from .certificate import Certificate
 from .node_precondition import NodePrecondition
@@ -188,15 +188,30 @@ Rights = Literal["full", "kube-scheduler"]
 """The preemptions that the optimum may make: any admissible one, or only kube-scheduler's (docs/model.md)."""
 
 
-class Limits(SparseModel):
-    """The round's eviction limits; null or an empty list means no limit. `rights` is omitted if full."""
+Disruption = Literal["greedy", "any"]
+"""The harm that the optimum may do to PDBs and protected pods: at most greedy's, or any (docs/model.md)."""
 
-    omitted_if_none = ("rights",)
+
+class DisruptionLimits(PlanModel):
+    """Greedy's evictions of each PDB that it exceeds, and its protected victims. A plan may do the same."""
+
+    pdb_evictions: dict[str, int] = Field(default_factory=dict)
+    protected_victims: tuple[str, ...] = ()
+
+
+class Limits(SparseModel):
+    """The round's eviction limits; null or an empty list means no limit.
+
+    `rights` is omitted if full, and `disruption` under `--disruption any` or if no pod may be evicted.
+    """
+
+    omitted_if_none = ("rights", "disruption")
 
     max_evictions: int | None = None
     max_violations: int | None = None
     never_evict: tuple[str, ...] = ()
     rights: Literal["kube-scheduler"] | None = None
+    disruption: DisruptionLimits | None = None
 
 
 class UnmetSoftConstraints(PlanModel):

@@ -9,6 +9,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Final, Protocol
 
+from ..framework.planning.default_limits import exceeded_default_limit
 from ..models.errors import Unreplayed, is_interrupt
 from ..models.progress import FINISHING_PHASE
 from ..models.search_methods import LOCAL_SEARCH
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
     from .deadline import Deadline
-    from .options import ProgressCallback, SolveOptions
+    from .options import Progress, ProgressCallback, SolveOptions
     from .plans.greedy_baseline import GreedyResult
     from .plans.objective import ObjectiveVector
     from .plans.outcome import SolvedRound
@@ -49,6 +50,14 @@ class Round(Protocol):
     listener: ProgressListener
     baseline: SpareCoreTask[GreedyResult]
     interrupted: bool
+    has_assumed_limits: bool
+
+    @property
+    def audit(self) -> Audit:
+        """The checks of the search's bounds."""
+
+    def settle_limits(self) -> bool:
+        """Wait for greedy's default limits; return whether they are wider than was assumed."""
 
     def greedy_result(self) -> GreedyResult:
         """Return greedy's result, after waiting for it."""
@@ -72,6 +81,7 @@ class PlanSearch:
     def __init__(self, round_: Round, after: SolvedRound | None) -> None:
         self._round, self._cluster, self._clock, self._after = round_, round_.cluster, round_.clock, after
         self._late_baseline: LateBaseline | None = None
+        self._best = Outcome()  # the plan from which the latest search started
         self.is_ahead_of_greedy = False
 
     @property
@@ -91,34 +101,20 @@ class PlanSearch:
             clock.encoding_seconds = clock.elapsed - clock.indexing_seconds
         self.is_ahead_of_greedy = self._late_baseline is not None
 
-    def run(self, progress: ProgressCallback | None, known: Outcome | None, audit: Audit) -> RoundResult:
+    def run(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
         """Search until only the reserved time is left."""
         round_, cluster, clock = self._round, self._cluster, self._clock
         if self.is_ahead_of_greedy:  # the first turn takes long enough to need a phase
             round_.listener("searching for a first plan")
-        first = self._first_plan(known)
+        self._best = self._first_plan(known)
         try:
-            from .decomposition.search import search_round
+            from .decomposition import search  # noqa: F401 - Ctrl-C must not lose the plan while this loads
 
             require_engine(clock.options)
             if not round_.interrupted:
-                options = clock.options
-                if self._late_baseline is None:
-                    seconds = round_.end_of_search().at - clock.start
-                    options = replace(options, time_limit=max(seconds, _INSTANT))
+                options = clock.options if self._late_baseline else self._until(round_.end_of_search())
                 with containing_errors():  # after an internal error, continues below the block
-                    search = partial(
-                        search_round,
-                        cluster,
-                        first,
-                        progress=progress,
-                        start=clock.start,
-                        listener=round_.listener,
-                        warm_start=start_from(self._after, cluster) if self._after else None,
-                        baseline=self._late_baseline,
-                        audit=audit,
-                    )
-                    return self._best_plan(search, options, known)
+                    return self._best_plan(progress, options, known)
         except BaseException as error:
             if not is_interrupt(error):
                 raise
@@ -126,7 +122,47 @@ class PlanSearch:
         # Reached after Ctrl-C, before or during the search, or after an internal error.
         from .search.result import result_without_search
 
-        return result_without_search(cluster, first, clock.options.prefer, interrupted=round_.interrupted)
+        return result_without_search(
+            cluster, self._best, clock.options.prefer, interrupted=round_.interrupted
+        )
+
+    def _until(self, end: Deadline) -> SolveOptions:
+        return replace(self._clock.options, time_limit=max(end.at - self._clock.start, _INSTANT))
+
+    def _search(
+        self, progress: ProgressCallback | None, options: SolveOptions, share: float = 1.0
+    ) -> RoundResult:
+        """Search once, and again for a `share` of the time if greedy then widens the default limits."""
+        from .decomposition.search import search_round
+
+        round_, cluster = self._round, self._cluster
+
+        def report(update: Progress) -> None:
+            if progress:
+                progress(replace(update, bound=None) if round_.has_assumed_limits else update)
+
+        search = partial(
+            search_round,
+            cluster,
+            progress=progress and report,
+            start=self._clock.start,
+            listener=round_.listener,
+        )
+        warm_start = start_from(self._after, cluster) if self._after else None
+        result = search(
+            self._best, options, warm_start=warm_start, baseline=self._late_baseline, audit=round_.audit
+        )
+        if result.interrupted or not round_.has_assumed_limits:
+            return result
+        if share == 1 and round_.baseline.is_running and round_.end_of_search().expired:
+            return result  # its plan is finished while greedy runs
+        self._best = result.best
+        if not round_.settle_limits():
+            return result
+        self.is_ahead_of_greedy, self._late_baseline = False, None
+        self._best = self._first_plan(result.best)
+        options = self._until(round_.end_of_search().fraction(share))
+        return search(self._best, options, audit=round_.audit).after(result)
 
     def polished(self, result: RoundResult) -> RoundResult:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
@@ -168,7 +204,10 @@ class PlanSearch:
         if variant and self._costs(variant) < min(costs, greedy.value.costs):
             return self._with_plan(result, variant)
         if not greedy.outcome.admissible:
-            is_better = greedy.value.costs < costs
+            # It exceeds the default limits only if a planner has fixed those of another round.
+            is_better = greedy.value.costs < costs and not exceeded_default_limit(
+                self._cluster, greedy.outcome.victims
+            )
             return replace(result, best=greedy.outcome, valuation=greedy.value) if is_better else None
         if greedy.value.costs > costs or (greedy.value.costs == costs and not self.is_ahead_of_greedy):
             return None
@@ -182,9 +221,9 @@ class PlanSearch:
         return start if start and self._costs(start) < greedy.value.costs else greedy.outcome
 
     def _best_plan(
-        self, search: partial[RoundResult], options: SolveOptions, known: Outcome | None
+        self, progress: ProgressCallback | None, options: SolveOptions, known: Outcome | None
     ) -> RoundResult:
-        return search(options)
+        return self._search(progress, options)
 
     def _unchecked_variant(self) -> Outcome | None:
         """Return greedy's best variant, if it may be the answer as it is."""
@@ -232,10 +271,10 @@ class SteeredSearch(PlanSearch):
         return Outcome() if self.is_ahead_of_greedy else self._round.greedy_result().outcome
 
     def _best_plan(
-        self, search: partial[RoundResult], options: SolveOptions, known: Outcome | None
+        self, progress: ProgressCallback | None, options: SolveOptions, known: Outcome | None
     ) -> RoundResult:
         """Let the ordinary search give the bounds and a guide. Its plans are not reported as progress."""
-        from .steering.search import Starts, search_steered_runs
+        from .steering.search import BOUNDING_SHARE, Starts, search_steered_runs
 
         round_ = self._round
 
@@ -245,7 +284,7 @@ class SteeredSearch(PlanSearch):
             greedy, end = round_.greedy_result(), round_.end_of_search()
             return Starts(greedy.outcome, self._with_variant(known), end, greedy.inadmissible_variant)
 
-        bounding = partial(search, progress=None)
+        bounding = partial(self._search, None, share=BOUNDING_SHARE)
         return search_steered_runs(self._cluster, options, self._clock.start, bounding, starts)
 
     def _unchecked_variant(self) -> Outcome | None:

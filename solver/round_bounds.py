@@ -88,6 +88,11 @@ class RoundBounds:
             self._task.close()
         self._task = None
 
+    def discard(self) -> None:
+        """Forget all work so far, since the round's limits have changed."""
+        self.close()
+        vars(self).pop("audit", None)  # where a cached property keeps its value
+
     def finish(self, result: RoundResult) -> RoundResult:
         """Verify a result's bounds, or take those of the process. Ctrl-C marks the result as interrupted."""
         # The process sends its last report a little after its own deadline.

@@ -4,6 +4,9 @@
               └─ greedy  └─ final bounds ─────────────────────────────┘
 
 On a large round the lower row runs in other processes; otherwise the stages run one after another.
+Greedy's run sets the default limits. A search beside it assumes the strictest ones, so that its plans stay
+valid; if greedy's are wider, it drops its bounds and goes on from its best plan.
+
 `plan_search` has the search and polishing. The *finish* builds the plan document and replays it. Greedy and
 the finish always run to their end, so the search leaves time for them.
 Only the messages of unscheduled pods are omitted if they would take too long.
@@ -16,6 +19,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
 
 from ..framework.build import build_cluster
+from ..framework.planning.default_limits import NO_HARM, greedy_harm, limits_of, may_do_harm, set_greedy_harm
 from ..framework.planning.measures.soft_constraints import unmet_soft_constraints
 from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..framework.rules.supported import require_supported
@@ -55,6 +59,7 @@ if TYPE_CHECKING:
     from ..models.snapshot import Snapshot
     from .options import ProgressCallback, SolveOptions
     from .plans.objective import ObjectiveVector
+    from .search.audit import Audit
     from .search.result import RoundResult
 
 T = TypeVar("T")
@@ -139,6 +144,8 @@ class RoundRun:
         self.baseline = self._resources.enter_context(SpareCoreTask(self._run_greedy))
         self.baseline.on_estimate = self._expect_greedy_until
         self._bounds = self._resources.enter_context(closing(RoundBounds(self.cluster, self.clock)))
+        self._greedy_cluster = self.cluster
+        self.has_assumed_limits = False
 
     def __enter__(self) -> RoundRun:
         return self
@@ -153,7 +160,7 @@ class RoundRun:
         """Return the better of the best admissible plan and greedy's outcome: replayed, without bounds."""
         self._start_greedy()
         with self.clock.charging(SEARCH_STAGE), self.clock.under_work_limit():
-            result = self._search.run(progress, known, self._bounds.audit)
+            result = self._search.run(progress, known)
         self._resources.enter_context(holding_interrupts())  # so that Ctrl-C cannot discard the result
         self._search_seconds = self.clock.elapsed
         solved, is_early = None, self.baseline.is_running and not result.interrupted
@@ -161,6 +168,13 @@ class RoundRun:
             result = self._improved(result)
             if self.baseline.is_running or not self._search.with_greedy(result):
                 solved = self._finished(result)
+        if self.settle_limits(waits=not result.interrupted):  # too late to search again
+            from .search.result import without_bounds
+
+            result = self._result = without_bounds(self.cluster, result)
+            if solved is not None:
+                plan = solved.plan.model_copy(update={"limits": limits_of(self.cluster)})
+                solved = replace(solved, plan=plan)
         better = self._search.with_greedy(result)
         if better or solved is None:
             solved = self._finished(self._improved(better or result))
@@ -233,7 +247,7 @@ class RoundRun:
 
     def _start_greedy(self) -> None:
         """Run greedy now or, on a large round, in a process beside the search."""
-        cluster, clock, options = self.cluster, self.clock, self.clock.options
+        cluster, options = self.cluster, self.clock.options
         if options.methods is not None:
             from .search.exact import require_usable_methods
 
@@ -246,15 +260,50 @@ class RoundRun:
             self.baseline.delegate_to(
                 BackgroundTask(_greedy_task, SharedRound(cluster.snapshot, options, [cluster]), task)
             )
+            self._assume_limits()
         else:
             self.greedy_result()
-        read_tier_costs(cluster, NEVER if options.work_limit else clock.end)
+        self._read_tier_costs()
         if is_forked:
             self._search.start_beside_greedy()
+        if not self._search.is_ahead_of_greedy:
+            self.settle_limits()
         if self._needs_greedy_plan and not is_forked:
             self._finished_greedy()
         elif not self._search.is_ahead_of_greedy:
             self.measure_replay()
+
+    def _read_tier_costs(self) -> None:
+        read_tier_costs(self.cluster, NEVER if self.clock.options.work_limit else self.clock.end)
+
+    def _assume_limits(self) -> None:
+        """Until greedy has finished, hold plans to the strictest default limits."""
+        if self.cluster.greedy_harm is None:
+            self._greedy_cluster = self.cluster.with_queue(self.cluster.pending)  # if its process is lost
+            self.has_assumed_limits = may_do_harm(self.cluster)
+            set_greedy_harm(self.cluster, NO_HARM)
+
+    @property
+    def has_wrong_limits(self) -> bool:
+        """Whether greedy has finished, and allows more than was assumed."""
+        is_known = self.has_assumed_limits and not self.baseline.is_running
+        return is_known and self.baseline.result().harm != NO_HARM
+
+    def settle_limits(self, *, waits: bool = True) -> bool:
+        """Replace assumed limits with greedy's; return whether those are wider, which voids all bounds."""
+        if self.has_assumed_limits and waits:
+            self.greedy_result()
+        if is_wider := self.has_wrong_limits:
+            self._bounds.discard()
+            set_greedy_harm(self.cluster, self.greedy_result().harm)
+            self._read_tier_costs()
+        self.has_assumed_limits &= self.baseline.is_running
+        return is_wider
+
+    @property
+    def audit(self) -> Audit:
+        """The checks of the search's bounds."""
+        return self._bounds.audit
 
     def measure_replay(self) -> None:
         """Time one pass of greedy's steps through the filters."""
@@ -274,11 +323,12 @@ class RoundRun:
     def _run_greedy(self) -> GreedyResult:
         with self.clock.charging("greedy"):
             listener = GreedyPace(self.listener, self.baseline.on_estimate)
-            outcome, value = greedy_outcome(self.cluster, self.clock.options.prefer, listener)
-            result = GreedyResult(outcome, value, self.clock.elapsed)
+            cluster = self._greedy_cluster
+            outcome, value = greedy_outcome(cluster, self.clock.options.prefer, listener)
+            result = GreedyResult(outcome, value, self.clock.elapsed, greedy_harm(cluster))
             try:
                 with containing_errors():
-                    result = self._variants(self.cluster, result) if self._variants else result
+                    result = self._variants(cluster, result) if self._variants else result
             except KeyboardInterrupt:
                 self.interrupted = True
         return result
@@ -342,6 +392,8 @@ class RoundRun:
         # Decoding passes over a plan twice: to order its steps, and to evaluate it.
         clock.replay_seconds = decoding_seconds / 2 or clock.replay_seconds
         is_running = self.baseline.is_running
+        if self.has_wrong_limits:  # the search starts again
+            return Deadline.after(0)
         if self._needs_greedy_plan and process and not (is_running or process.is_busy):
             self._finished_greedy()
         if self.interrupted:

@@ -19,7 +19,7 @@ from ..solver.api import load_solver
 from .axes import axes_of, typed, with_arguments
 from .caveats import caveats_of
 from .execute import execute
-from .folder import StudyContents, writing
+from .folder import StudyContents, with_disruption, writing
 from .origins import Instance, Loaded
 from .pace import RunCounter
 from .plan import Supplied, plan_of, require_programs
@@ -104,6 +104,7 @@ def tabulate(
     into : str or Path, optional
         A study folder to fill or resume.
     """
+    definition = with_disruption(definition, into, options.limits.disruption)
     runs = plan_of(definition, PROGRAM, supplied, into)
     require_programs(runs, options)
     if into is None and runs:

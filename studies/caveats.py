@@ -19,11 +19,13 @@ EXTRA_RIGHTS: Final = (
     f"the optimum places pods by preemptions that kube-scheduler does not make; {_EQUAL_RIGHTS}"
 )
 UNKNOWN_RIGHTS: Final = f"the optimum's preemptions were not compared with kube-scheduler's; {_EQUAL_RIGHTS}"
+EXCEEDS_LIMITS: Final = "the plan exceeds the default limits, so the optimum's bounds do not apply to it"
 SAME_JOBS: Final = "all seeds replay the same jobs, so they are no replicates; give the table a jitter"
 
 _NOTES: Final[Mapping[str, CaveatKind]] = {
     EXTRA_RIGHTS: "extraRights",
     UNKNOWN_RIGHTS: "unknownRights",
+    EXCEEDS_LIMITS: "exceedsLimits",
     UNCHECKED_ROUND: "uncheckedProof",
     KNOWS_RUN_TIMES: "knowsRunTimes",
     SAME_JOBS: "sameJobs",

@@ -27,6 +27,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ..models.inputs.study_file import StudyFile
+    from ..models.plan import Disruption
     from ..models.results.study_row import StudyRow
     from .plan import Run
 
@@ -261,6 +262,18 @@ def uses_warm_start(path: str | Path) -> bool:
     """Whether a study without `warmStart` has it. It is part of the run ids, so a folder keeps its own."""
     stored = _manifest(Path(path)) if Path(path).is_dir() else None
     return stored is None or bool(stored["study"].get("warmStart"))
+
+
+def with_disruption(study: StudyFile, path: str | Path | None, default: Disruption = "greedy") -> StudyFile:
+    """Give each variant without `disruption` the default, or `any` if all runs of its folder have that.
+
+    A folder that records no setting was filled without default limits.
+    """
+    stored = _manifest(Path(path)) if path is not None and Path(path).is_dir() else None
+    if stored and all(each.get("disruption") != "greedy" for each in stored["study"].get("variants", ())):
+        default = "any"
+    variants = (each.model_copy(update={"disruption": each.disruption or default}) for each in study.variants)
+    return study.model_copy(update={"variants": tuple(variants)})
 
 
 def _manifest(path: Path) -> dict[str, Any] | None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import hashlib
 import math
+import re
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -201,9 +202,10 @@ def _context(study: StudyFile, code: UserCode, options: SolveOptions | None) -> 
         each.traits for each in ACTIVE if each.traits and each.kind != "tier" and each not in LISTED
     ]:
         context["traits"] = digest_of_code(traits)
-    if options and (options.limits or options.tiers):
-        # Full rights are omitted, so that the ids of earlier releases stay valid.
-        context["options"] = repr((options.limits, options.tiers)).replace(", rights='full'", "")
+    if options and (options.limits.has_user_limits or options.tiers):
+        # Stored ids omit full rights, and have the disruption in the variant.
+        text = repr((options.limits, options.tiers))
+        context["options"] = re.sub(r", (rights='full'|disruption='\w+')", "", text)
     if options and options.methods:
         context["methods"] = options.methods
     return context
@@ -276,7 +278,13 @@ def _run(
         "scheduler": name,
         "variant": variant.model_dump(
             mode="json",
-            exclude={"time_limit", "weight_by", "methods", *(() if variant.rights else ("rights",))},
+            exclude={
+                "time_limit",
+                "weight_by",
+                "methods",
+                "disruption",
+                *([] if variant.rights else ["rights"]),
+            },
         ),
         "files": loaded_variant.digests,
         "seed": seed,
@@ -289,6 +297,8 @@ def _run(
         definition["variant"]["kube_version"] = None
     if variant.weight_by != "pods":  # The default is omitted, so that the ids of earlier releases stay valid.
         definition["weightBy"] = variant.weight_by
+    if variant.disruption != "any":
+        definition["disruption"] = "greedy"
     if variant.methods is not None:
         definition["methods"] = variant.methods
     if external is not None:

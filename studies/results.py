@@ -19,6 +19,7 @@ from ..models.results.study import ERROR, SIMULATED, SKIPPED
 from ..models.results.wait_bound import wait_above_bound
 from ..models.tiers import LEVEL_KINDS, kind_of
 from .axes import axes_of, with_arguments
+from .caveats import EXCEEDS_LIMITS
 from .measures import ABOVE_BOUND, UNSCHEDULABLE, WAIT_BOUND, resolution_of
 
 if TYPE_CHECKING:
@@ -58,13 +59,12 @@ class Result:
     def valid(self) -> bool:
         """Whether it has a plan that counts.
 
-        A user's scheduler must return an admissible plan. Greedy's outcome is what kube-scheduler does, and
-        counts even if it wastes an eviction.
+        A user's scheduler must return an admissible plan, but may exceed the default limits. Greedy's outcome
+        is what kube-scheduler does, and counts even if it wastes an eviction.
         """
         row = self.first_row
-        return not self.failed and bool(
-            row.admissible or row.from_greedy or row.scheduler in get_args(Scheduler)
-        )
+        is_allowed = row.admissible or EXCEEDS_LIMITS in (row.notes or "")
+        return not self.failed and bool(is_allowed or row.from_greedy or row.scheduler in get_args(Scheduler))
 
     @property
     def is_simulated(self) -> bool:

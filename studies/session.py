@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ..solver.api import load_solver
 from .execute import execute
-from .folder import uses_release_detection, uses_warm_start, writing
+from .folder import uses_release_detection, uses_warm_start, with_disruption, writing
 from .plan import plan_of, require_programs
 from .reading import read_study
 from .rows import versions
@@ -58,6 +58,7 @@ def run_study(
         study = _with_pinned_releases(study)
     if "warm_start" not in study.model_fields_set:
         study = study.model_copy(update={"warm_start": uses_warm_start(into)})
+    study = with_disruption(study, into)
     with UserCode(file).extended(study.extensions):
         runs = plan_of(study, file, into=into)
         require_programs(runs, options)

@@ -19,6 +19,7 @@ from ..models.memory import collect_if_due
 from ..models.other_systems import baseline_notes
 from ..models.results.study import SIMULATED, SKIPPED
 from ..models.results.study_row import StudyRow
+from ..planners.comparison.given import only_exceeds_default_limits
 from ..planners.comparison.rollouts import with_rollouts
 from ..planners.comparison.what_if import with_daemons_and_budgets
 from ..planners.first_attempt import after_first_attempt
@@ -26,7 +27,7 @@ from ..planners.harm.extra_rights import with_extra_rights
 from ..planners.over_time.scenarios import scenario_conditions
 from ..planners.unchecked_proofs import UNCHECKED_ROUND, has_unchecked_proof
 from ..solver.api import SolveOptions, load_solver, solve_both_rounds, solve_greedy_round, solve_round
-from .caveats import EXTRA_RIGHTS, UNKNOWN_RIGHTS
+from .caveats import EXCEEDS_LIMITS, EXTRA_RIGHTS, UNKNOWN_RIGHTS
 from .control_plane.manifests import skip_reason
 from .measures import numbered_measures, run_notes
 from .origins import Loaded, OwnGenerated
@@ -120,6 +121,7 @@ def _load_instance(run: Run) -> tuple[Snapshot, str]:
         limits = replace(limits, violations=variant.max_violations)
     if variant.rights is not None:
         limits = replace(limits, rights=variant.rights)
+    limits = replace(limits, disruption=variant.disruption or limits.disruption)
     snapshot = _apply_variant_changes(run, replace(snapshot, limits=limits))
     return with_profiles(snapshot, missing_profiles(snapshot, run.served_names)), digest
 
@@ -223,7 +225,8 @@ def _external_plan(
     plan, best = solved.plan, case.best_given
     if solved.outcome.admissible and (best is None or plan.vector() < best.plan.vector()):
         case.best_given = solved
-    notes = (*plan.notes, *range_notes(scheduler.name, runs))
+    notes = [*plan.notes, *range_notes(scheduler.name, runs)]
+    notes += [EXCEEDS_LIMITS] if only_exceeds_default_limits(solved) else []
     return plan, {
         "seconds": round(seconds, 3),
         "notes": "\n".join(" ".join(note.split()) for note in notes) or None,

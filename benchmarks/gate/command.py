@@ -44,7 +44,10 @@ def _run_row(
     """Measure one round and seed, update its record if requested, and return its verdict and CPU time."""
     key = f"{gate_round.name}/{seed}"
     source, digest = prepare_input(gate_round, seed, folder)
-    result = measure(_without(gate_round, options.without), source, seed, options.scale)
+    variant = _without(gate_round, options.without)
+    if options.disruption and gate_round.operation == "solve":
+        variant = replace(variant, options={**variant.options, "disruption": options.disruption})
+    result = measure(variant, source, seed, options.scale)
     cpu_time = f"{result.cpu_seconds:.1f} CPU s"
     reference_tiers = None
     if options.against is not None:
@@ -90,6 +93,7 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
     )
     add("--scale", type=float, default=1.0, metavar="FACTOR", help="multiply every limit")
     add("--without", choices=METHODS, nargs="+", metavar="METHOD", help="omit methods, to see what they win")
+    add("--disruption", choices=["any"], help="lift the default limits; needs another --best-known file")
     add("--update", action="store_true", help="store new and improved results")
     add("--accept-worse", action="store_true", help="with --update: also store worse and changed baselines")
     add("--best-known", type=Path, default=BEST_KNOWN, metavar="FILE", help="the file of stored results")
@@ -107,6 +111,10 @@ def _parse(arguments: Sequence[str]) -> argparse.Namespace:
         parser.error("--accept-worse needs --update")
     if options.without and options.update:
         parser.error("--without cannot be combined with --update")
+    if options.disruption and options.best_known == BEST_KNOWN:
+        parser.error(
+            "--disruption needs its own --best-known, since the stored bounds assume the default limits"
+        )
     options.seeds = options.seeds or (SEEDS[:1] if options.quick else SEEDS)
     if options.patterns:
         options.rounds = [r for r in ROUNDS if any(fnmatch(r.name, p) for p in options.patterns)]

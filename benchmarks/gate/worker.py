@@ -9,6 +9,7 @@ from time import process_time
 from typing import Any
 
 import kubestow as ks
+from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.solver.work import metering
 
 
@@ -24,13 +25,16 @@ def main() -> None:
     has_tier = request["setting"] == "custom-tier"
     operation = request["operation"]
     cluster = ks.load(request["instance"], kube_version=request["kube_version"])
+    options = request["options"]
+    if disruption := options.pop("disruption", None):
+        options["limits"] = EvictionLimits(disruption=disruption)
     start = process_time()
     # The planners have no `work_limit`. Under a meter, their time limit counts work units.
     with (
         nullcontext() if operation == "solve" else metering(),
         ks.tier("nodesOfApps", "min", _nodes_of_apps) if has_tier else nullcontext(),
     ):
-        result: Any = getattr(ks, operation)(cluster, **request["options"])
+        result: Any = getattr(ks, operation)(cluster, **options)
     cpu_seconds = process_time() - start
     if operation == "solve":
         tiers = result.plan.tiers

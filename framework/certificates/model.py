@@ -14,9 +14,10 @@ import numpy as np
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATION
 from ..cycle.runtime import framework_for
+from ..planning.default_limits import default_limits
 from ..planning.measures.weights import weights_of
 from ..planning.rights.obstacles import never_needed_mask
-from ..rules.budgets import budgets, charged_budgets
+from ..rules.budgets import budgets
 from ..rules.eviction_limits import never_evict_mask
 from ..rules.eviction_units import eviction_units, preemptor_nodes
 from ..rules.groups import group_of
@@ -43,6 +44,8 @@ PodDisruptionBudgets (PDBs) and in violation of them:
 
     ("maxEvictions", "evicted[priority=9,victim=0]", "pdb[default/web]")
     ("maxEvictions", "evicted[priority=9,victim=0]", "maxViolations", "violations[priority=9]")
+
+Under the default limits, both ways also count in the cap of each PDB, such as "disruption[default/web]".
 """
 
 _FREE_OF_CHARGE: Final[EvictionWay] = ()
@@ -75,8 +78,8 @@ class NodeModel:
     evictions : dict
         The possible victims, grouped by the ways in which they can be evicted.
     limits : dict
-        The most evictions that each of the rows `pdb[…]`, `maxEvictions` and `maxViolations` allows, by name;
-        never negative.
+        The most evictions that each of the rows `pdb[…]`, `disruption[…]`, `maxEvictions` and
+        `maxViolations` allows, by name; never negative.
     assumed_limits : mapping
         See `NodeVerifier.assuming`; otherwise empty.
     """
@@ -104,6 +107,8 @@ class NodeModel:
         self.gains = self._gains()
         self.evictions = self._evictions()
         limits = {f"pdb[{budget.key}]": budget.allowed for budget in budgets(cluster)}
+        defaults = default_limits(cluster)
+        limits |= {defaults.row_name(index): cap for index, cap in enumerate(defaults.caps)}
         overall = {
             "maxEvictions": cluster.snapshot.limits.evictions,
             "maxViolations": cluster.snapshot.limits.violations,
@@ -202,14 +207,14 @@ class NodeModel:
         An eviction either uses up the pod's PDBs or counts as a violation. It counts in the tiers of its
         *level*, which is the lowest priority of pending pods that may evict the pod in this way.
         """
-        cluster, every_budget = self.cluster, budgets(self.cluster)
+        cluster, every_budget, defaults = self.cluster, budgets(self.cluster), default_limits(self.cluster)
         equivalent = defaultdict(list)
         result: dict[tuple[EvictionWay, ...], list[int]] = defaultdict(list)
         for pod in np.flatnonzero(self.evictable).tolist():
             info = cluster.pods[pod]
-            charged = tuple(charged_budgets(cluster, pod))
-            equivalent[info.terminating, info.priority, info.min_priority_to_violate_pdb, charged].append(pod)
-        for (terminating, priority, min_priority_to_violate, charged), pods in equivalent.items():
+            rows = tuple(defaults.violable_budgets(pod)), tuple(defaults.caps_of(pod))
+            equivalent[info.terminating, info.priority, info.min_priority_to_violate_pdb, rows].append(pod)
+        for (terminating, priority, min_priority_to_violate, (charged, caps)), pods in equivalent.items():
             level = charged_level(cluster.levels, priority)
             # A terminating pod leaves anyway. A pod has no level if no priority of the round is above its
             # own, in which case a preemptor can at most wait for it.
@@ -217,13 +222,14 @@ class NodeModel:
                 result[(_FREE_OF_CHARGE,)] += pods
                 continue
             pdbs = (f"pdb[{every_budget[budget].key}]" for budget in charged)
-            ways = [("maxEvictions", tiers.evicted(level, priority), *pdbs)]
+            limits = "maxEvictions", *map(defaults.row_name, caps)
+            ways = [(*limits, tiers.evicted(level, priority), *pdbs)]
             violation_level = (
                 charged_level(cluster.levels, priority, min_priority_to_violate) if charged else None
             )
             if violation_level is not None:
                 violation = ("maxViolations", tiers.violations(violation_level))
-                ways.append(("maxEvictions", tiers.evicted(violation_level, priority), *violation))
+                ways.append((*limits, tiers.evicted(violation_level, priority), *violation))
             result[tuple(ways)] += pods
         return result
 
@@ -252,5 +258,6 @@ def _evictable(cluster: Cluster, masks: dict[int, Bools], initial_nodes: Ints) -
     evictable[running] = highest[running] >= [min_preemptor_priority(cluster, pod) for pod in cluster.bound]
     if is_held(cluster):
         evictable &= ~never_needed_mask(cluster)
+    evictable[list(filter(default_limits(cluster).forbids, np.flatnonzero(evictable).tolist()))] = False
     never_evict = never_evict_mask(cluster)
     return evictable if never_evict is None else evictable & ~never_evict

@@ -123,7 +123,7 @@ class PdbTracker:
         self._charged_pods: set[int] = set()
         self._charges = _BudgetsToCharge(cluster)
         self.budgets_to_charge: Callable[[int], list[int]] = self._charges.__getitem__
-        self.limits = RemainingLimits.of(cluster) if cluster.snapshot.limits else None
+        self.limits = RemainingLimits.of(cluster) if cluster.snapshot.limits.has_user_limits else None
 
     @property
     def moment(self) -> tuple[int, int]:

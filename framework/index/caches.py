@@ -25,6 +25,8 @@ class Dependency(Flag):
     """The start times of pods."""
     SNAPSHOT = 16
     """The time and every field of every object. Only users' plugins depend on this."""
+    LIMITS = 32
+    """`Cluster.greedy_harm`, which a large round assumes until greedy has finished."""
     STRUCTURE = NODES | TAINTS | PODS
     """Nodes, taints and pods: the safe choice for a value that does not order pods by age."""
 

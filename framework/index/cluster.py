@@ -101,6 +101,8 @@ class Cluster:
         The pods that a query asks about (`Snapshot.asked`).
     protected_pods : frozenset of int
         The pods that should not lose their place (`Snapshot.kept`).
+    greedy_harm : GreedyHarm or None
+        What the default limits allow, once that is known (`planning.default_limits`).
     gated, untried, bound : tuple of int
         Pods with scheduling gates; pending pods whose schedulerName has no profile; pods on nodes.
     resources : tuple of str
@@ -140,6 +142,7 @@ class Cluster:
         self, snapshot: Snapshot, watch: ProgressListener = ignore_progress, *, like: "Cluster | None" = None
     ) -> None:
         self.snapshot = snapshot
+        self.greedy_harm = snapshot.limits.greedy_harm
         self.gates = snapshot.feature_gates.known_to(snapshot.kube_version)
         self.nodes: Sequence[Node] = snapshot.nodes
         self.node_names = tuple(node.name for node in snapshot.nodes)

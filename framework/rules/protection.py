@@ -17,7 +17,7 @@ from ...models.kubernetes.annotations import (
 from ...models.kubernetes.base import parse_duration
 from ...models.kubernetes.karpenter import NODE_POOL, NodePool
 from ...models.kubernetes.workload_kinds import KindTable
-from ...models.lifecycle.daemons import belongs_to_node, keeps_node_in_use
+from ...models.lifecycle.daemons import belongs_to_node, is_daemon, keeps_node_in_use
 from ...models.lifecycle.node_states import node_roles
 
 if TYPE_CHECKING:
@@ -39,6 +39,21 @@ def do_not_disrupt(pod: Pod, now: datetime) -> bool:
     except ValueError:
         return False
     return seconds > 0 and (start is None or (now - start).total_seconds() < seconds)
+
+
+def why_protected(pod: Pod, now: datetime) -> str | None:
+    """Return why a running pod is no victim by default; None if it may be one.
+
+    A hand-written pod, which has no UID, stands for a replica even if it names no controller.
+    """
+    metadata = pod.metadata
+    if belongs_to_node(pod):
+        return "it is a DaemonSet pod" if is_daemon(pod) else "it is a static pod"
+    if metadata.annotations.get(SAFE_TO_EVICT) == "false":
+        return f'it is annotated {SAFE_TO_EVICT}: "false"'
+    if do_not_disrupt(pod, now):
+        return f"it is annotated {DO_NOT_DISRUPT}"
+    return "it has no controller to recreate it" if metadata.uid and metadata.controller is None else None
 
 
 def local_data(pod: Pod) -> list[Volume]:

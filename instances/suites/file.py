@@ -5,18 +5,19 @@ from __future__ import annotations
 import os
 import re
 from dataclasses import replace
+from functools import partial
 from glob import glob, has_magic
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TypeVar, cast, get_args
+from typing import TYPE_CHECKING, Any, Final, TypeVar, get_args
 
 from pydantic import ValidationError
 
 from ...models.errors import InputError, KubestowError, OptionError
 from ...models.inputs.study_file import OwnScheduler, Scheduler, Source
-from ...models.inputs.suite import Suite, SuiteInstance
+from ...models.inputs.suite import DEFAULT_LIMITS_RULE, Suite, SuiteInstance
 from ...models.kubernetes.features import OPT_IN_SINCE, FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
-from ...models.plan import Rights
+from ...models.plan import Disruption, Rights
 from ...models.results.study import GIVEN
 from ...models.tiers import PREFERENCES
 from ...models.validation.reading import first_error
@@ -24,6 +25,7 @@ from .. import catalogue
 from ..parsing.documents import load_document
 from ..parsing.field_reader import Section
 from ..parsing.raw_objects import to_json_value
+from .best_known import load_known
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -83,7 +85,12 @@ def load_suite(argument: str, overrides: Mapping[str, Any] | None = None) -> Sui
             name: {**maps[name], **value} if name in maps else value for name, value in overrides.items()
         }
         document = {name: value for name, value in (document | merged).items() if value is not None}
-    return read_suite(file, str(best_known), document)
+    suite = read_suite(file, str(best_known), document)
+    if "disruption" not in document:  # the suite keeps the setting of its records
+        rules = [record.rules for record in load_known(suite.known_file).values()]
+        if rules and not any(DEFAULT_LIMITS_RULE in each.split(", ") for each in rules):
+            return replace(suite, disruption="any")
+    return suite
 
 
 def read_suite(file: str, known_file: str, document: Any) -> Suite:
@@ -106,7 +113,8 @@ def read_suite(file: str, known_file: str, document: Any) -> Suite:
         workers=top.parsed("workers", _workers, None),
         seed=top.integer("seed", 0),
         prefer=top.parsed("prefer", _preference, "none"),
-        rights=top.parsed("rights", _rights, "full"),
+        rights=top.parsed("rights", partial(_one_of, Rights), "full"),
+        disruption=top.parsed("disruption", partial(_one_of, Disruption), "greedy"),
         scheduler=_given_scheduler(top, file),
         schedulers=_named_schedulers(top, file),
         extensions=top.parsed("extensions", _functions, _functions([])),
@@ -323,10 +331,10 @@ def _preference(value: Any) -> str:
     return str(value)
 
 
-def _rights(value: Any) -> Rights:
-    if value not in get_args(Rights):
-        raise ValueError(f"must be one of {', '.join(get_args(Rights))}, not {value!r}")
-    return cast("Rights", value)
+def _one_of(literal: Any, value: Any) -> Any:
+    if value not in get_args(literal):
+        raise ValueError(f"must be one of {', '.join(get_args(literal))}, not {value!r}")
+    return value
 
 
 def _require_names(top: Section, instances: Sequence[SuiteInstance]) -> None:

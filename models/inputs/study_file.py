@@ -260,6 +260,8 @@ class Variant(StudyPart):
         Limits on evictions, for both schedulers.
     rights : str or None
         As `--rights`.
+    disruption : str or None
+        As `--disruption`. If it is not set, a folder whose runs all have `any` keeps that.
     methods : tuple of str or None
         As `--methods`.
     """
@@ -275,6 +277,7 @@ class Variant(StudyPart):
     max_evictions: int | None = Field(default=None, ge=0)
     max_violations: int | None = Field(default=None, ge=0)
     rights: Literal["full", "kube-scheduler"] | None = None
+    disruption: Literal["greedy", "any"] | None = None
     methods: Annotated[tuple[str, ...] | None, BeforeValidator(_as_validator(parse_methods))] = None
 
 

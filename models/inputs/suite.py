@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ..extensions import ACTIVE
 from ..kubernetes.features import SINCE
-from ..plan import Rights
+from ..plan import Disruption, Rights
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -47,6 +47,9 @@ PLAN_SUFFIX: Final = "/plan"
 
 SKIP_SUFFIX: Final = "/skipped"
 """Follows a scheduler's name in the key of the reason why it was skipped."""
+
+DEFAULT_LIMITS_RULE: Final = "default limits"
+"""Is among the `KnownInstance.rules` unless the round was solved with `disruption: any`."""
 
 PARTS_KEY: Final = "input/parts"
 """The key of a round's `InputParts`."""
@@ -123,6 +126,8 @@ class Suite:
         The last tier of every round: none, scores, pack or spread.
     rights : str
         As `--rights`.
+    disruption : str
+        As `--disruption`.
     scheduler : OwnScheduler or None
         The one that the command line's options refer to.
     schedulers : tuple of OwnScheduler
@@ -143,6 +148,7 @@ class Suite:
     seed: int = 0
     prefer: str = "none"
     rights: Rights = "full"
+    disruption: Disruption = "greedy"
     work_limit: float | None = None
     scheduler: OwnScheduler | None = None
     schedulers: tuple[OwnScheduler, ...] = ()
@@ -274,7 +280,7 @@ def violates_bound(sense: Sense, value: float, bound: float) -> bool:
 
 
 def rules_of(suite: Suite, instance: SuiteInstance) -> str:
-    """Describe a round's release, gates, preference, rights and extensions, for `KnownInstance.rules`."""
+    """Describe a round's release, gates, preference, limits and extensions, for `KnownInstance.rules`."""
     parts = [f"kube-scheduler {instance.kube_version.minor}"]
     parts += [f"{gate}=false" for gate in instance.gates_off]
     # From its release in `SINCE`, a gate is on anyway, so enabling it changes nothing.
@@ -283,4 +289,6 @@ def rules_of(suite: Suite, instance: SuiteInstance) -> str:
         parts.append(f"prefer {suite.prefer}")
     if suite.rights != "full":
         parts.append(f"rights {suite.rights}")
+    if suite.disruption != "any":
+        parts.append(DEFAULT_LIMITS_RULE)
     return ", ".join([*parts, *map(str, ACTIVE)])

@@ -302,6 +302,7 @@ class FailedRun(PlanModel):
 CaveatKind = Literal[
     "extraRights",
     "unknownRights",
+    "exceedsLimits",
     "otherSystems",
     "skipped",
     "jobsPending",

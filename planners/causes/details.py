@@ -279,7 +279,12 @@ def no_preemption(state: State, details: CauseDetails) -> NoPreemption | None:
     """
     cluster, i = state.cluster, state.cluster.pod_index[details.pod]
     info, filters = cluster.pods[i], filters_of(state, i)
-    if filters is None or cluster.snapshot.limits or info.pod.spec.queueing or group_of(cluster, i):
+    if (
+        filters is None
+        or cluster.snapshot.limits.has_user_limits
+        or info.pod.spec.queueing
+        or group_of(cluster, i)
+    ):
         return None
     nodes, demand = filters.last_transient(filters.eligible)[1], np.array(info.request)
     lower: dict[int, list[int]] = defaultdict(list)

@@ -1,8 +1,8 @@
-"""Find the rule without which a pod would preempt: a guarded PDB (KEP-4664), or one of the user's limits."""
+"""Find the rule without which a pod would preempt: a guarded PDB (KEP-4664), or a limit on evictions."""
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -11,7 +11,9 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.reprieve_order import lowest_guard, protected
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions.rights import FOR_DEVICE
+from ...framework.planning.default_limits import default_limits, may_do_harm
 from ...framework.rules.budgets import budgets, charged_budgets
+from ...framework.rules.eviction_budgets import eviction_budgets
 from ...framework.rules.groups import group_of
 from ...framework.rules.rights import is_held, reach_of
 from ...models.pending import NoPreemption
@@ -41,6 +43,8 @@ class Guards:
         alive = [j for j in cluster.bound if not cluster.pods[j].terminating]
         victims = {j for j in alive if state.node_of[j] < 0 or state.terminating[j]}
         self._running = [j for j in alive if j not in victims]
+        self._evicted = victims
+        self._allowed: dict[frozenset[int], frozenset[int]] = {}
         self._tracker.charge(victims)
         self._tracker.count_evictions(sorted(victims))
         self._by_priority: dict[tuple[int, int], frozenset[int]] = {}
@@ -96,6 +100,44 @@ class Guards:
             else None
         )
 
+    def default_limit_against(self, i: int) -> Fact | None:
+        """Return the PDBs or protected pods without which pod i would fit by a preemption."""
+        cluster = self._state.cluster
+        info, limits = cluster.pods[i], default_limits(cluster)
+        if not info.preempts or not self._may_examine(info.priority):
+            return None
+        victims = self._victims(info.priority, info.priority)
+        allowed = self._within_default_limits(victims)
+        if (
+            allowed == victims
+            or not (nodes := self._nodes(victims, i)).any()
+            or self._nodes(allowed, i).any()
+        ):
+            return None
+        spared = [j for j in sorted(victims - allowed) if nodes[cluster.pods[j].initial_node]]
+        spared = spared or sorted(victims - allowed)
+        protected_pods = [j for j in spared if limits.protects(j)]
+        # Blame the PDBs unless the pod needs the place of a protected pod in any case.
+        if protected_pods and not self._nodes(victims.difference(protected_pods), i).any():
+            return fact("protected-pod", *(cluster.pods[j].key for j in protected_pods))
+        caps = {cap for j in spared if not limits.protects(j) for cap in limits.caps_of(j)}
+        return fact("default-limit", *(eviction_budgets(cluster)[cap].key for cap in sorted(caps)))
+
+    def _within_default_limits(self, victims: frozenset[int]) -> frozenset[int]:
+        """Return the victims that one more preemption may have. On each node, the largest go first."""
+        if victims not in self._allowed:
+            cluster = self._state.cluster
+            limits, allowed = default_limits(cluster), []
+            spent = Counter(cap for j in self._evicted for cap in limits.caps_of(j))
+            on_node: Counter[tuple[int, int]] = Counter()
+            for j in sorted(victims, key=lambda j: (cluster.pods[j].usage, j), reverse=True):
+                caps, node = limits.caps_of(j), cluster.pods[j].initial_node
+                if not limits.protects(j) and all(spent[b] + on_node[node, b] < limits.caps[b] for b in caps):
+                    allowed.append(j)
+                    on_node.update((node, b) for b in caps)
+            self._allowed[victims] = frozenset(allowed)
+        return self._allowed[victims]
+
     def _may_examine(self, priority: int) -> bool:
         return len({priority, *(each for each, _ in self._by_priority)}) <= _MAX_PRIORITIES
 
@@ -135,13 +177,19 @@ class Guards:
         return nodes & (group.index in self._groups and may_start(state, i, nodes))
 
 
-def guard_causes(state: State, causes: Mapping[int, RootCause]) -> dict[int, RootCause]:
-    """Return a new cause for the pods that only a guard or a limit keeps from preempting."""
+def guard_causes(
+    state: State, causes: Mapping[int, RootCause], *, is_optimal: bool = False
+) -> dict[int, RootCause]:
+    """Return a new cause for the pods that only a guard or a limit keeps from preempting.
+
+    The default limits restrict only a plan that `is_optimal`.
+    """
     cluster, classes = state.cluster, defaultdict(list)
     has_guards = lowest_guard(cluster, cluster.bound) is not None
     # Without any evictions, the question is what fits as it is.
-    has_limits = bool(cluster.snapshot.limits) and cluster.snapshot.limits.evictions != 0
-    if not (has_guards or has_limits):
+    has_limits = cluster.snapshot.limits.has_user_limits and cluster.snapshot.limits.evictions != 0
+    has_defaults = is_optimal and may_do_harm(cluster)
+    if not (has_guards or has_limits or has_defaults):
         return {}
     for i, cause in causes.items():
         if cause.kind in _PREEMPTION_MAY_HELP:
@@ -153,6 +201,8 @@ def guard_causes(state: State, causes: Mapping[int, RootCause]) -> dict[int, Roo
             rule = fact("guarded", *obstacle.budgets, priority=obstacle.guard or 0)
         elif has_limits:
             rule = guards.limit_against(pods[0], lacks_devices=cause.fact.rule == "devices")
+        if has_defaults and not rule:
+            rule = guards.default_limit_against(pods[0])
         if rule:
             guarded |= dict.fromkeys(pods, cause._replace(fact=rule))
     return guarded

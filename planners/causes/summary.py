@@ -28,6 +28,7 @@ from .facts import RootCause, fact
 from .grouping import grouped, root_causes
 from .guards import guard_causes
 from .ineffective_selectors import ineffective_selectors
+from .lifted_limits import plan_beyond_limits
 from .root_cause import root_cause
 
 if TYPE_CHECKING:
@@ -64,7 +65,11 @@ _MIN_ROUNDS: Final = 4
 
 
 def pending_causes(
-    solved: SolvedRound, better: Plan | None = None, *, by_request: bool = False
+    solved: SolvedRound,
+    better: Plan | None = None,
+    *,
+    by_request: bool = False,
+    deadline: Deadline | None = None,
 ) -> tuple[PendingCause, ...]:
     """Return the causes of a plan's unscheduled pods, most pods first.
 
@@ -76,6 +81,8 @@ def pending_causes(
         of a user's scheduler.
     by_request : bool
         As in `grouped`.
+    deadline : Deadline, optional
+        If it leaves time, a short search shows which pods of an optimal plan the default limits hold back.
     """
     if not solved.plan.unschedulable:
         return ()
@@ -84,7 +91,13 @@ def pending_causes(
     gained = {} if better is None or solved.plan.scheduler == "given" else _gain_causes(solved, better)
     pods = [i for i, _ in unscheduled_pods(solved.cluster, solved.outcome)]
     causes = root_causes(state, (i for i in pods if i not in gained))
-    causes |= guard_causes(state, causes)
+    is_optimal = solved.plan.scheduler == "optimal"
+    guarded = guard_causes(state, causes, is_optimal=is_optimal)
+    may_search = is_optimal and any(causes[i].kind not in _ORDER_INDEPENDENT for i in causes.keys() - guarded)
+    if may_search and deadline and (beyond := plan_beyond_limits(solved, deadline)):
+        plan, limit = beyond
+        causes |= {i: causes[i]._replace(fact=limit) for i in _gained(solved, plan) & causes.keys()}
+    causes |= guarded
     return grouped(
         state, {i: causes.get(i) or gained.get(i, _ORDER_CAUSE) for i in pods}, by_request=by_request
     )

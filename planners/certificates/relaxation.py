@@ -27,6 +27,7 @@ import numpy as np
 
 from ...framework.certificates.dimensions import dimensions
 from ...framework.cycle.runtime import framework_for
+from ...framework.planning.default_limits import default_limits
 from ...framework.planning.measures.weights import weights_of
 from ...framework.rules.budgets import budgets, budgets_of
 from ...framework.rules.composites import composites
@@ -166,7 +167,7 @@ class Relaxation(Program):
         return [
             v
             for v in with_checkpoints(cluster.bound, 1)
-            if never_evict is None or not never_evict[v]
+            if (never_evict is None or not never_evict[v]) and not default_limits(cluster).forbids(v)
             if any(max_preemptor_priority[n] >= needed_priority(v) for n in preemptor_nodes(cluster, v))
         ]
 
@@ -285,6 +286,7 @@ class Relaxation(Program):
                 info.min_priority_to_violate_pdb,
                 info.terminating,
                 unit_of.get(v),
+                tuple(default_limits(cluster).caps_of(v)),
                 *charged[v],
             )
             labels = self._label_classes[v] if self._label_classes[v] in coupled else None
@@ -297,7 +299,7 @@ class Relaxation(Program):
         One variable counts the evictions within the PDBs, and a second counts those that violate them.
         """
         cluster, pods, all_budgets = self.cluster, self.cluster.pods, budgets(self.cluster)
-        charged = self._exceedable_budgets(victims)
+        charged, defaults = self._exceedable_budgets(victims), default_limits(cluster)
         consumption: dict[str, Counter[int]] = defaultdict(Counter)  # the terms of each limit on evictions
         for members in with_checkpoints(self._equivalent_victims(victims, charged)):
             info, size = pods[members[0]], len(members)
@@ -315,7 +317,8 @@ class Relaxation(Program):
             self.eviction_variables.update(dict.fromkeys(members, variables))
             if info.terminating or level is None:  # a preemptor only waits for it, which costs nothing
                 continue
-            consumption["maxEvictions"].update(variables)
+            for name in ("maxEvictions", *map(defaults.row_name, defaults.caps_of(members[0]))):
+                consumption[name].update(variables)
             within_budgets = variables[0]
             self.costs[tiers.evicted(level, info.priority)][within_budgets] = 1
             for budget in member_budgets:
@@ -330,6 +333,7 @@ class Relaxation(Program):
             "maxViolations": cluster.snapshot.limits.violations,
         }
         limits |= {f"pdb[{b.key}]": b.allowed for b in all_budgets}
+        limits |= {defaults.row_name(index): cap for index, cap in enumerate(defaults.caps)}
         for name, terms in consumption.items():
             if (limit := limits[name]) is not None:
                 self.rows[name] = Row(terms, limit)

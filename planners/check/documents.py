@@ -119,10 +119,8 @@ def _check_provision(snapshot: Snapshot, answer: Provision) -> list[Finding]:
 
 def _with_answer_limits(snapshot: Snapshot, document: Mapping[str, Any]) -> Snapshot:
     """Return the snapshot with the eviction limits that an answer of `explain --why` records."""
-    if "limits" not in document:
-        return snapshot
     try:
-        limits = Limits.model_validate(document["limits"])
+        limits = Limits.model_validate(document.get("limits", {}))
         return replace(snapshot, limits=EvictionLimits.from_document(limits))
     except ValueError as error:
         raise KubestowError(

@@ -8,6 +8,7 @@ preemption and pod groups (docs/model.md). *Greedy* is kube-scheduler's algorith
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
 from ...framework.build import build_cluster
@@ -16,9 +17,11 @@ from ...framework.certificates.verifier import NodeVerifier
 from ...framework.cycle.cycle import schedule_one
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
+from ...framework.planning.default_limits import exceeded_default_limit, greedy_harm, may_do_harm
 from ...framework.planning.measures.preferences import nodes_in_use
 from ...framework.planning.measures.weights import placed_weight
 from ...framework.rules.rights import is_held
+from ...framework.state.moves import pods_leaving
 from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
@@ -26,7 +29,7 @@ from ...models.other_systems import without_reservations
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
-from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, outcome_of, replay, replay_moves
+from ...solver.plans.replay import ReplayFailure, broken_rule_of, moves_of, outcome_of, replay, replay_moves
 from ...solver.plans.role_errors import binding_errors
 from ...solver.steering.run import is_steered_run
 from ..certificates.verifier import Verifier
@@ -67,6 +70,7 @@ def check_plan(snapshot: Snapshot, plan: Plan) -> list[Finding]:
     return [
         replayed,
         *_check_inadmissible(cluster, plan),
+        *_check_default_limits(cluster, plan),
         *_check_rights(cluster, plan),
         *_check_earlier_bindings(cluster, plan),
         *_unchecked_objects(plan),
@@ -125,9 +129,7 @@ def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         return
     moves = moves_of(cluster, plan)
     outcome = outcome_of(plan, moves, chosen_devices(cluster, plan))
-    broken_rule = next(inadmissible(cluster, moves), "")
-    if not broken_rule and not evaluate_outcome(cluster, outcome).within_limits:
-        broken_rule = "a guarded victim violates its PDB"
+    broken_rule = broken_rule_of(cluster, moves, evaluate_outcome(cluster, outcome))
     if released := plan.valid_releases():
         broken_rule = f"it assumes that the quota of Workload {released[0]} is free"
     if not broken_rule:
@@ -136,6 +138,19 @@ def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         yield Finding("the plan is admissible, or greedy's outcome", False, broken_rule)
     else:
         yield Finding("the plan is not admissible", True, broken_rule)
+
+
+def _check_default_limits(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
+    """Compare an optimal plan and its recorded default limits with a new run of greedy."""
+    if plan.scheduler != "optimal" or not may_do_harm(cluster):
+        return
+    snapshot = cluster.snapshot
+    fresh = build_cluster(replace(snapshot, limits=replace(snapshot.limits, greedy_harm=None)), like=cluster)
+    excess = exceeded_default_limit(fresh, pods_leaving(moves_of(cluster, plan)))
+    yield Finding("the plan does no more harm than greedy", not excess, excess or "greedy was run again")
+    if not excess and greedy_harm(fresh) != greedy_harm(cluster):
+        detail = "its run now differs, so the bounds hold only within the recorded limits"
+        yield Finding("the default limits are greedy's", None, detail)
 
 
 def _check_rights(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
@@ -235,7 +250,10 @@ def _greedy_where_better(cluster: Cluster, plan: Plan, prefer: str) -> dict[str,
     The result is empty unless greedy is better in that tier. No later tier is compared, because its bound
     assumes the plan's values in the tiers above.
     """
-    values = greedy_outcome(cluster, prefer)[1].by_name()
+    outcome, value = greedy_outcome(cluster, prefer)
+    if exceeded_default_limit(cluster, outcome.victims):
+        return {}
+    values = value.by_name()
     tier = next((t for t in plan.tiers if values.get(t.name, t.value) != t.value), None)
     if tier is None or signed_cost(tier, values[tier.name]) > signed_cost(tier, tier.value):
         return {}

@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...framework.build import build_cluster
+from ...framework.planning.default_limits import fixed_limits
 from ...models.plan import Plan, Stats
 from ...solver.deadline import Deadline, uninterrupted
 from ...solver.plans.document import build_plan
@@ -83,7 +84,7 @@ class EqualRightsSearch:
                 outcome, value = greedy.best_variant, of_variant
         if greedy.value.costs <= value.costs:
             return EqualRights(None)
-        limits = replace(cluster.snapshot.limits, rights="kube-scheduler")
+        limits = replace(fixed_limits(cluster), rights="kube-scheduler")
         if any(cluster.pods[i].terminating for i in outcome.victims):  # fewer pods may wait for those
             cluster = build_cluster(replace(cluster.snapshot, limits=limits), like=cluster)
         is_variant = outcome is greedy.best_variant

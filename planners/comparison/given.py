@@ -31,7 +31,7 @@ from ...solver.plans.nominations import derive_nominations
 from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.outcome import SolvedRound
 from ...solver.plans.preemptors import preemptor_by_victim
-from ...solver.plans.replay import ReplayFailure, inadmissible, moves_of, replay, replay_moves
+from ...solver.plans.replay import ReplayFailure, broken_rule_of, inadmissible, moves_of, replay, replay_moves
 from .given_order import GivenOrder
 
 if TYPE_CHECKING:
@@ -75,9 +75,7 @@ def score_given(
     if violation := _group_violation(cluster, enforced, evicted):
         raise ReplayFailure(f"{source}: {violation}")
     value = evaluate_outcome(cluster, outcome, options.prefer, end=run.end)
-    broken_rule = next(
-        inadmissible(cluster, moves), "" if value.within_limits else "a guarded victim violates its PDB"
-    )
+    broken_rule = broken_rule_of(cluster, moves, value)
     if released:
         broken_rule = f"Kueue has evicted Workload {released[0]}, whose quota no plan can free"
     if broken_rule:
@@ -88,6 +86,14 @@ def score_given(
     )
     plan = plan.model_copy(update={"notes": (*plan.notes, *notes), "released_jobs": released})
     return SolvedRound(plan, outcome, cluster, replay(cluster, plan, options.prefer))
+
+
+def only_exceeds_default_limits(solved: SolvedRound) -> bool:
+    """Whether a given plan is inadmissible, but would not be under `--disruption any`."""
+    cluster, outcome = solved.cluster, solved.outcome
+    if outcome.admissible or solved.plan.released_jobs or any(inadmissible(cluster, outcome.moves)):
+        return False
+    return bool(evaluate_outcome(cluster, outcome, end=solved.end).excess)
 
 
 def _in_enforced_groups(cluster: Cluster, placed: Mapping[int, int]) -> dict[int, int]:

@@ -32,8 +32,8 @@ def fit_report(answer: Fit) -> RenderableType:
     if answer.cause and not answer.quotas and answer.cause.kind != "order":
         remedy = f"\n  {CHECK}: {answer.cause.remedy}" if answer.cause.remedy else ""
         lines.append(Text(f"  why further copies stay pending: {answer.cause.text}{remedy}"))
-    if answer.evict and answer.limits is not None:
-        lines.append(Text(f"  eviction limits: {describe_limits(answer.limits)}"))
+    if answer.evict and (limits := describe_limits(answer.limits)):
+        lines.append(Text(f"  eviction limits: {limits}"))
     return Group(
         *lines,
         *_nodes(answer),

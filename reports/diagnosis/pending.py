@@ -39,6 +39,7 @@ _COMMANDS: Final = {
 _COMMANDS_BY_RULE: Final = {
     "guarded": f"{_SUGGEST} --others-may-wait",
     **dict.fromkeys(("violation-limit", "eviction-limit"), "solve {source}"),
+    **dict.fromkeys(("default-limit", "protected-pod"), _SUGGEST),
     "device-constraint": _WHY,
     "conflict": _WHY,
 }

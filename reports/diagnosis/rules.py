@@ -286,6 +286,14 @@ _CAPACITY: Final[_Words] = {
         "preemption would violate PDB {objects}, which {are} guarded below priority {priority}",
         "use a priority of {priority} or more, or let the PDB allow more disruptions",
     ),
+    "default-limit": (
+        "fits only if PDB {objects} {are} violated further than by kube-scheduler",
+        "let the PDB allow more disruptions, or accept that with --disruption any",
+    ),
+    "protected-pod": (
+        "fits only if the protected {objects} {are} evicted",
+        "stop or move that pod yourself, or accept its loss with --disruption any",
+    ),
     "violation-limit": (
         "preemption would violate PDB {objects}, beyond --max-violations {count}",
         "raise that limit, or let the PDB allow more disruptions",

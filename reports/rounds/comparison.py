@@ -96,8 +96,8 @@ def _legend(comparison: Comparison, view: View, *, is_brief: bool) -> Iterator[t
     if is_brief:  # the verdict has both options
         remarks = [] if comparison.equal_rights and not optimal.extra_rights_unknown else rights
     yield "optimal", [f"{verdict(optimal)}.", *remarks]
-    if optimal.limits is not None:
-        yield "eviction limits", [describe_limits(optimal.limits)]
+    if limits := describe_limits(optimal.limits):
+        yield "eviction limits", [limits]
 
 
 def _decisions(comparison: Comparison, view: View) -> RenderableType:

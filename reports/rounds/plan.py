@@ -157,8 +157,8 @@ def headline(plan: Plan, view: View = EVERYTHING) -> list[RenderableType]:
     ]
     if chosen:  # the user's weights, preference and custom tiers
         lines.append(Text("; ".join(f"{tier_text(tier.name)}: {tier.value}" for tier in chosen)))
-    if plan.limits is not None:
-        lines.append(Text(f"limits: {describe_limits(plan.limits)}"))
+    if limits := describe_limits(plan.limits):
+        lines.append(Text(f"limits: {limits}"))
     if not plan.stats.admissible:
         lines.append(Text(inadmissible_text(plan), style="yellow"))
     return lines
@@ -219,14 +219,18 @@ def without_violations_lines(plan: Plan) -> list[str]:
 
 def inadmissible_text(plan: Plan) -> str:
     """Explain why an outcome is inadmissible, and why it is reported anyway."""
+    if plan.scheduler == "given":
+        return "It is not admissible, so the bounds do not apply to it; a note says why."
     if plan.scheduler != "optimal":
         return INADMISSIBLE
     beaten = "every plan" if plan.status == "OPTIMAL" else "the best plan found"
     return f"This is kube-scheduler's own outcome, which beats {beaten}. {INADMISSIBLE}"
 
 
-def describe_limits(limits: Limits) -> str:
-    """Return the limits on evictions in one line."""
+def describe_limits(limits: Limits | None) -> str:
+    """Return the user's limits on evictions in one line; empty if there are only the default ones."""
+    if limits is None:
+        return ""
     parts = []
     if limits.max_evictions is not None:
         parts.append(_at_most(limits.max_evictions, "eviction"))

@@ -17,6 +17,7 @@ _MIN_INSTANCES: Final = 10
 _CAVEATS: Final[Mapping[CaveatKind, str]] = {
     "extraRights": "preempts where kube-scheduler would not; compare with `rights: kube-scheduler`",
     "unknownRights": "may preempt where kube-scheduler would not; compare with `rights: kube-scheduler`",
+    "exceedsLimits": "harms PDBs or protected pods as the optimum may not; compare with `disruption: any`",
     "otherSystems": "does not reproduce the queue or scheduler that decides in this cluster",
     "skipped": "skipped, and left out of every comparison",
     "jobsPending": "jobs are pending or lost at the end, so times are lower bounds",

@@ -16,7 +16,7 @@ from functools import cache, partial
 from itertools import compress
 from typing import TYPE_CHECKING, Final, TypeAlias
 
-from ...encoders.eviction import violable_budgets
+from ...encoders.eviction import eviction_limits, violable_budgets
 from ...encoders.quota_rows import quota_rows
 from ...framework.planning.measures.weights import weights_of
 from ...models import tiers
@@ -47,6 +47,7 @@ class Allowance:
     limit: int
     classes: list[int]
     excess_cost: Cost
+    name: str = ""  # of a hard limit's row in certificates
 
 
 @dataclass(frozen=True)
@@ -67,7 +68,7 @@ class Costs:
     budgets : sequence of Allowance
         The PDBs that can be exceeded.
     eviction_limits : sequence of Allowance
-        The limit on the total number of evictions, if there is one.
+        The hard limits: on the total number of evictions, and on those of each PDB by default.
     max_violations : int or None
         The limit on the number of evictions that violate a PDB.
     gang_tiers : sequence of (int, list of int, int)
@@ -132,17 +133,16 @@ def build_costs(problem: Problem, names: Sequence[str]) -> Costs:
         # `min`: a cost starts with its tier's position, and a lower position is a more important tier.
         excess_cost = _FORBIDDEN_COST if hard else min(costs)
         budgets.append(Allowance(max(budget.allowed, 0), classes, excess_cost))
-    eviction_limits = []
-    if limits.evictions is not None:
-        counted = [offset + v.index for v in problem.victims if not v.terminating]
-        eviction_limits.append(Allowance(limits.evictions, counted, _FORBIDDEN_COST))
     return Costs(
         names=names,
         ideal=[trivial_bound(cluster, name) for name in names],
         absence_cost=absence,
         violation_cost=violation,
         budgets=budgets,
-        eviction_limits=eviction_limits,
+        eviction_limits=[
+            Allowance(limit.maximum, [offset + v.index for v in limit.victims], _FORBIDDEN_COST, limit.name)
+            for limit in with_checkpoints(eviction_limits(problem))
+        ],
         max_violations=limits.violations,
         gang_tiers=_gang_tiers(problem, position),
         quotas=quota_rows(problem),

@@ -30,6 +30,7 @@ from functools import partial
 from math import sqrt
 from typing import TYPE_CHECKING, Any
 
+from ...framework.planning.default_limits import with_fixed_limits
 from ...models.errors import InternalError
 from ...models.progress import ProgressListener, ignore_progress
 from ...models.search_methods import NODE_RELAXATION
@@ -145,7 +146,7 @@ class _PartSearches:
 
     def search(self, parts: Sequence[Part]) -> RoundResult:
         """Search the parts and combine their results."""
-        shared = SharedRound(self._cluster.snapshot, self._options, [self._cluster])
+        shared = SharedRound(with_fixed_limits(self._cluster), self._options, [self._cluster])
         results: dict[int, RoundResult] = {}
         interrupted = False
         try:

@@ -1,8 +1,8 @@
 """A *subround*: the part of a round on a few nodes, with the rest of a plan already applied.
 
 Its model is built for those nodes alone, so its size does not depend on the cluster's. It omits the rules
-that the other new pods carry, and counts quotas and eviction limits as in the input. A solution is therefore
-only a proposal, which the filters must accept.
+that the other new pods carry, and counts quotas and the user's limits as in the input. A solution is
+therefore only a proposal, which the filters must accept.
 """
 
 from __future__ import annotations
@@ -71,9 +71,10 @@ class Subround:
         allocations = {key: devices for key, devices in plan.allocations.items() if key in claims}
         state = problem.state.copy()
         apply_moves(cluster, state, (move for move in moves if not isinstance(move, Deallocate)), allocations)
-        disruptions = Counter(
-            index for pod in plan.victims if pod not in free for index in problem.victim_of[pod].pdb_indices
-        )
+        fixed_victims = [problem.victim_of[pod] for pod in plan.victims if pod not in free]
+        disruptions = Counter(index for victim in fixed_victims for index in victim.pdb_indices)
+        capped = Counter(index for victim in fixed_victims for index in victim.cap_indices)
+        caps = tuple(cap - capped[index] for index, cap in enumerate(problem.caps))
         budgets = list(problem.budgets)
         for index, count in disruptions.items():
             budgets[index] = replace(budgets[index], allowed=max(budgets[index].allowed - count, 0))
@@ -82,9 +83,8 @@ class Subround:
             victims={pod: None for pod in plan.victims if pod in free},
         )
         restricted = problem.restricted(classes, victims)
-        return cls(
-            replace(restricted, state=state, budgets=tuple(budgets), partial=False), start, moves, allocations
-        )
+        restricted = replace(restricted, state=state, budgets=tuple(budgets), caps=caps, partial=False)
+        return cls(restricted, start, moves, allocations)
 
     def decode(self, solution: Solution) -> Attempt:
         """Pass the whole plan through the filters: the solution's evictions first, and its bindings last."""

@@ -181,7 +181,7 @@ def add_eviction_rows(builder: RowBuilder) -> None:
     for k in range(model.n_pod_classes, len(model.class_size)):
         builder.terms[k] += cost_terms(costs.absence_cost[k])
     for limit in costs.eviction_limits:
-        builder.label("maxEvictions")
+        builder.label("limit", limit.name)
         builder.add_row(min(limit.limit, MAX_LIMIT), (limit.classes, 1))
     pdb_rows: dict[int, list[int]] = defaultdict(list)  # by victim class
     for number, budget in enumerate(costs.budgets):
@@ -203,7 +203,7 @@ def add_eviction_rows(builder: RowBuilder) -> None:
         if any(amount < 0 for _, amount in cost):
             builder.add_row(0, ([violation], 1), (classes, -1))
     if costs.max_violations is not None:
-        builder.label("maxViolations")
+        builder.label("limit", "maxViolations")
         builder.add_row(min(costs.max_violations, MAX_LIMIT), (violations, 1))
 
 

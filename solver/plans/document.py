@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final, Literal
 
 from ...framework.dra.index import claim_keys
+from ...framework.planning.default_limits import limits_of
 from ...framework.planning.measures.group_rules import placements_of
 from ...framework.planning.measures.replicas import exposure_of
 from ...framework.planning.measures.skew import domain_counts
@@ -24,7 +25,6 @@ from ...models.plan import (
     CompositePlacement,
     Eviction,
     Fallback,
-    Limits,
     Nomination,
     Placement,
     Plan,
@@ -173,11 +173,6 @@ def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -
 def steps_of(cluster: Cluster, outcome: Outcome) -> tuple[Step, ...]:
     """Return the moves of an outcome as the steps of a plan."""
     return tuple(_step(cluster, move) for move in outcome.moves)
-
-
-def limits_of(cluster: Cluster) -> Limits | None:
-    """Return the eviction limits for the plan document, or None if there are none."""
-    return cluster.snapshot.limits.document()
 
 
 def _step(cluster: Cluster, move: Move) -> Step:

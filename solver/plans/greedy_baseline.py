@@ -6,6 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from ...framework.dra.index import device_index
+from ...framework.planning.default_limits import NO_HARM, harm_of, set_greedy_harm
 from ...framework.runs.greedy import run_to_quiescence
 from ...framework.state.state import State
 from ...models.progress import ProgressListener, ignore_progress
@@ -17,11 +18,12 @@ from .replay import inadmissible
 
 if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
+    from ...models.eviction_limits import GreedyHarm
     from ...models.plan import GreedyVariant
 
 
 class GreedyResult(NamedTuple):
-    """Greedy's result. `seconds` includes indexing.
+    """Greedy's result. `seconds` includes indexing, and `harm` sets the default limits.
 
     A comparison also runs `variants` of greedy, of which `best_variant` is the best admissible outcome.
     An `inadmissible_variant` that beats it and greedy can only guide a steered run.
@@ -30,6 +32,7 @@ class GreedyResult(NamedTuple):
     outcome: Outcome
     value: ObjectiveVector
     seconds: float
+    harm: GreedyHarm = NO_HARM
     variants: tuple[GreedyVariant, ...] = ()
     best_variant: Outcome | None = None
     inadmissible_variant: Outcome | None = None
@@ -38,7 +41,10 @@ class GreedyResult(NamedTuple):
 def greedy_outcome(
     cluster: Cluster, prefer: str = "none", listener: ProgressListener = ignore_progress
 ) -> tuple[Outcome, ObjectiveVector]:
-    """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible."""
+    """Run kube-scheduler's algorithm until nothing changes, and judge whether its outcome is admissible.
+
+    The run sets the round's default limits, unless they are fixed already.
+    """
     prepare_greedy(cluster)
     run = run_to_quiescence(cluster, listener)
     outcome = Outcome(
@@ -50,6 +56,8 @@ def greedy_outcome(
         allocations=new_allocations(State.initial(cluster), run.state),
         has_leak_mattered=(index := device_index(cluster)) is not None and index.inventory.has_leak_mattered,
     )
+    if cluster.greedy_harm is None and cluster.pending == cluster.round_pods:
+        set_greedy_harm(cluster, harm_of(cluster, outcome.victims))
     valuation = evaluate_outcome(cluster, outcome, prefer, end=run.state)
     admissible = valuation.within_limits and not any(True for _ in inadmissible(cluster, outcome.moves))
     return replace(outcome, admissible=admissible), valuation

@@ -14,6 +14,7 @@ from collections import Counter
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from ...framework.planning.default_limits import exceeded_default_limit
 from ...framework.planning.measures.custom_tiers import custom_tiers, custom_value
 from ...framework.planning.measures.preferences import PREFERENCE_VALUES
 from ...framework.planning.measures.soft_tiers import FinalState, soft_values
@@ -61,12 +62,15 @@ class ObjectiveVector:
         limit, or another eviction limit is exceeded.
     api_order_matches : bool
         Whether the Eviction API, called in step order, rejects only the violating victims.
+    excess : str
+        The default limit that the outcome exceeds, if it would otherwise be `within_limits`.
     """
 
     tiers: tuple[TierValue, ...]
     violates: Mapping[int, tuple[str, ...]]
     within_limits: bool
     api_order_matches: bool = True
+    excess: str = ""
 
     @property
     def costs(self) -> tuple[int, ...]:
@@ -94,8 +98,8 @@ def evaluate_outcome(
     allowed = [b.allowed for b in budgets(cluster)]
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
     # `violating_victims` has enforced the limit on violations, so only the other limits are tested here.
-    breaks_other_limit = any(True for _ in broken_limits(cluster, evicted, violations=0))
-    within_limits = violating is not None and not breaks_other_limit
+    is_valid = violating is not None and not any(broken_limits(cluster, evicted, violations=0))
+    excess = exceeded_default_limit(cluster, evicted) if is_valid else ""
     if violating is None:
         violating = _violating_if_invalid(charges, allowed, cluster.snapshot.limits.violations)
     values = _level_tiers(cluster, outcome, evicted, violating)
@@ -111,7 +115,8 @@ def evaluate_outcome(
     return ObjectiveVector(
         tiers=tuple(values),
         violates=_violates(cluster, charges, allowed, violating),
-        within_limits=within_limits,
+        within_limits=is_valid and not excess,
+        excess=excess,
         api_order_matches=refused == violating,
     )
 

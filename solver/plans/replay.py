@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ...framework.cycle.runtime import framework_for
 from ...framework.dra.index import claim_keys
+from ...framework.planning.default_limits import exceeded_default_limit, limits_of
 from ...framework.planning.measures.group_rules import group_violation_messages, placements_of
 from ...framework.planning.measures.replicas import exposure_of
 from ...framework.rules.composites import Composite
@@ -24,8 +25,8 @@ from ...models.memory import collection_paused
 from ...models.progress import ProgressListener, ignore_progress
 from .apply import apply_move, device_rejection, new_allocations, unallocated_claims, with_devices
 from .device_allocations import allocation_documents, chosen_devices, device_errors
-from .document import fallbacks_of, limits_of
-from .objective import evaluate_outcome
+from .document import fallbacks_of
+from .objective import ObjectiveVector, evaluate_outcome
 from .objects import objects_of
 from .outcome import Outcome
 from .preemptors import preemptor_by_victim
@@ -74,6 +75,10 @@ def replay(
     violations = sum(bool(e.violates) for e in plan.evictions)
     for error in broken_limits(cluster, outcome.victims, violations):
         raise ReplayFailure(f"the plan breaks a limit: {error}")
+    # Another scheduler's run may exceed the default limits, and is then reported as inadmissible.
+    is_held_to_limits = plan.stats.admissible or plan.scheduler == "optimal"
+    if is_held_to_limits and (error := exceeded_default_limit(cluster, outcome.victims)):
+        raise ReplayFailure(f"the plan breaks a default limit: {error}")
     for error in (
         *_list_errors(cluster, plan, outcome, run.end),
         *_tier_errors(cluster, plan, outcome, run.end, prefer),
@@ -215,6 +220,15 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
             yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
     placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in evicted}
     yield from group_violation_messages(cluster, placed, evicted)
+
+
+def broken_rule_of(cluster: Cluster, moves: Sequence[Move], value: ObjectiveVector) -> str:
+    """Return why valid steps with a given value are not admissible, or an empty string if they are."""
+    if rule := next(inadmissible(cluster, moves), ""):
+        return rule
+    if value.excess:
+        return f"it exceeds the default limits: {value.excess}"
+    return "" if value.within_limits else "a guarded victim violates its PDB"
 
 
 def outcome_of(plan: Plan, moves: Sequence[Move], chosen: Mapping[str, Allocation]) -> Outcome:

@@ -135,8 +135,8 @@ class PriceTranslator:
     def _rows(self, label: RowLabel, prices: FloatVector) -> Iterator[tuple[str, float]]:
         """Yield the verifier's row names and multipliers for the solver's rows under one label."""
         price = prices[label.first]
-        if label.kind in ("maxEvictions", "maxViolations"):
-            yield label.kind, price
+        if label.kind == "limit":
+            yield label.subject, price
         elif label.kind == "pdb":
             pdb_number = label.subject
             yield f"pdb[{self._budgets[pdb_number]}]", price

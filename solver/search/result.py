@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections import defaultdict
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final
 
 from ...encoders.build import build_problem
@@ -11,6 +12,7 @@ from ..deadline import Deadline, monotonic
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
 from ..plans.trivial_bounds import counted_bounds
+from .state import Tally, statistics_of
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -47,6 +49,13 @@ class RoundResult:
     methods: tuple[MethodStats, ...] = ()
     problem: Problem | None = None
 
+    def after(self, earlier: RoundResult) -> RoundResult:
+        """Return this result with the statistics of an earlier search added."""
+        tallies: dict[str, Tally] = defaultdict(Tally)
+        for method in (*earlier.methods, *self.methods):
+            tallies[method.name].add(method)
+        return replace(self, methods=statistics_of(tallies))
+
 
 def result_without_search(
     cluster: Cluster, greedy: Outcome, prefer: str, *, interrupted: bool = False
@@ -58,6 +67,13 @@ def result_without_search(
     valuation = evaluate_outcome(cluster, best, prefer)
     bounds = counted_bounds(cluster, valuation.by_name())
     return RoundResult(best, valuation, bounds, {name: b.value for name, b in bounds.items()}, interrupted)
+
+
+def without_bounds(cluster: Cluster, result: RoundResult) -> RoundResult:
+    """Return the result of a search within stricter limits: its plan is valid, but not its bounds."""
+    bounds = counted_bounds(cluster, result.valuation.by_name())
+    values = {name: bound.value for name, bound in bounds.items()}
+    return replace(result, bounds=bounds, trivial_bounds=values, points=(), problem=None)
 
 
 def build_with_grace(

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from math import inf
 from typing import TYPE_CHECKING, Final
 
+from ...framework.planning.default_limits import greedy_harm
 from ...framework.planning.measures.custom_tiers import custom_tiers, reported_bound
 from ...models.checkpoints import checking
 from ...models.progress import ProgressListener, ignore_progress
@@ -228,7 +229,7 @@ class RoundSearch:
         Greedy may lead by one pod in a high tier, and be thousands of evictions behind in the next.
         """
         state, outcome, value = self.state, greedy.outcome, greedy.value
-        if value.costs >= state.costs:
+        if value.costs >= state.costs or greedy.harm != greedy_harm(self.problem.cluster):
             return
         with containing_errors():
             self._arrays.catch_up_with(outcome, value.costs)

@@ -8,6 +8,7 @@ A *unit* is the pods of one cycle: a single pod, or members of one group or tree
 
 from __future__ import annotations
 
+from collections import Counter
 from copy import copy
 from itertools import groupby
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -17,6 +18,7 @@ from ...framework.cycle.equivalent_pods import equivalence_key
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.preemption import preempt
 from ...framework.cycle.runtime import framework_for
+from ...framework.planning.default_limits import default_limits
 from ...framework.planning.measures.group_rules import broken_groups
 from ...framework.planning.rights.obstacles import free_devices
 from ...framework.rules.composites import gang_of
@@ -93,6 +95,7 @@ class SteeredRun:
         self.placed: dict[int, int] = {}
         self.victims: set[int] = set()
         self.victims_of: dict[int, Sequence[int]] = {}
+        self._capped: Counter[int] = Counter()  # the evictions that each default limit has counted
         self._last_free_node: dict[int, int] = {}  # by class; such a node shows that a pod may not preempt
         self._together = {
             i: each.evicted_together for each in eviction_units(cluster) for i in each.evicted_together
@@ -108,7 +111,7 @@ class SteeredRun:
             set(self.victims),
             dict(self.victims_of),
         )
-        other.pdb_tracker = PdbTracker(self._cluster)
+        other.pdb_tracker, other._capped = PdbTracker(self._cluster), Counter()  # noqa: SLF001
         for victims in self.victims_of.values():
             other.charge_pdbs(victims)
         return other
@@ -116,6 +119,7 @@ class SteeredRun:
     def charge_pdbs(self, victims: Sequence[int]) -> None:
         """Count some victims against their PDBs and the limits on evictions."""
         self.pdb_tracker.count_evictions(victims)
+        self._capped.update(cap for v in victims for cap in default_limits(self._cluster).caps_of(v))
         self.pdb_tracker.charge(v for v in victims if not self._cluster.pods[v].terminating)
 
     def outcome(self) -> Outcome:
@@ -242,6 +246,8 @@ class SteeredRun:
     def _is_admissible(self, victims: Sequence[int], nodes: Mapping[int, int]) -> bool:
         cluster = self._cluster
         if any(v in self.placed or not set(victims).issuperset(self._together.get(v, ())) for v in victims):
+            return False
+        if victims and not default_limits(cluster).allows(victims, self._capped):
             return False
         steps: list[Move] = [*map(Leave, victims), *map(Bind, nodes, nodes.values())]
         if None in preemptor_by_victim(cluster, steps).values():

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ..search.result import RoundResult
 
 # The shares of the remaining time for the search of each guide.
-_BOUNDING_SHARE: Final = 0.3
+BOUNDING_SHARE: Final = 0.3
 _PACKING_SHARE: Final = 0.15
 # The random changes without a gain after which the search ends, for each pending pod.
 _PATIENCE_PER_POD: Final = 30
@@ -63,7 +63,7 @@ def search_steered_runs(
 ) -> RoundResult:
     """Return the best run, with the bounds of the ordinary `search`. `starts` may wait for greedy."""
     deadline = Deadline(start + options.time_limit)
-    relaxed = search(replace(options, time_limit=max(deadline.fraction(_BOUNDING_SHARE).at - start, 1e-6)))
+    relaxed = search(replace(options, time_limit=max(deadline.fraction(BOUNDING_SHARE).at - start, 1e-6)))
     greedy, known, deadline, guide = Starts(Outcome(), None, deadline) if relaxed.interrupted else starts()
     runs = RunSearch(cluster, greedy, options)
     best = runs.incumbent

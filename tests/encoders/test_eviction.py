@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 import pytest
 from ortools.sat.python import cp_model
 from support.builders.core import budget, cluster, node, pod
+from support.generators.variants import without_default_limits
 from support.oracle.feasibility import admits
 
 from kubestow.encoders import encode
@@ -180,7 +181,7 @@ CASES = [
 @pytest.mark.parametrize("case", CASES, ids=Case.title)
 def test_model_admits_only_valid_evictions(case):
     """The model admits the evictions, at these values of the tiers."""
-    cluster = build_cluster(case.snapshot)
+    cluster = build_cluster(without_default_limits(case.snapshot))
     placed = {cluster.pod_index[f"default/{name}"]: cluster.node_index[n] for name, n in case.placed.items()}
     victims = [cluster.pod_index[f"default/{name}"] for name in case.evicted]
     assert admits(cluster, placed, victims, case.tiers) == case.admitted

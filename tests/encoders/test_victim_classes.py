@@ -44,7 +44,7 @@ DIFFERENCES = {
     "priority": [V, W.priority(1)],
     "request": [V, W.req(cpu="500m")],
     "terminating": [V, W.terminating()],
-    "PDB": [V, W.label(app="db"), budget("db", app="db", allowed=0)],
+    "PDB": [V, W.label(app="db"), budget("db", app="db", allowed=1)],
     "device of an extended resource": [*holding(V, "v", "g0"), *holding(W, "w", "g1")],
 }
 

@@ -7,6 +7,7 @@ Each row is a round with its exact optimum, explained by a comment. Tiers that a
 import pytest
 from support.assertions.expected_optima import Row, both_engines, evicted, high, low, scheduled, violations
 from support.builders.core import budget, cluster, group, node
+from support.generators.variants import without_default_limits
 
 ROWS = [
     Row(
@@ -182,4 +183,4 @@ ROWS = [
 @pytest.mark.parametrize("row", ROWS, ids=Row.title)
 def test_guard_round_has_expected_optimum(row, engine):
     """Both the exhaustive search and the solver reach the row's values."""
-    assert engine(row.snapshot) == row.tiers
+    assert engine(without_default_limits(row.snapshot)) == row.tiers

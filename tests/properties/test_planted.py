@@ -7,6 +7,7 @@ from random import Random
 import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import budget, cluster, node, pod
+from support.generators.variants import without_default_limits
 from support.sweeps import few_or_all
 
 from kubestow.solver.api import solve
@@ -48,7 +49,7 @@ def planted(random, count):
 @pytest.mark.parametrize("seed", range(few_or_all(1, 30)))
 def test_no_bound_excludes_the_planted_optimum(seed):
     snapshot, costs = planted(Random(seed), 100 + 100 * (seed % 3))
-    plan = solve(snapshot, replace(OPTIONS, work_limit=few_or_all(2, 6)))
+    plan = solve(without_default_limits(snapshot), replace(OPTIONS, work_limit=few_or_all(2, 6)))
     signed = {t.name: (-1 if t.sense == "max" else 1, t) for t in plan.tiers if t.name in costs}
     assert signed.keys() == costs.keys()
     assert [sign * tier.value for sign, tier in signed.values()] >= list(costs.values())

@@ -7,6 +7,7 @@ from support.assertions.plans import OPTIONS
 from support.assertions.tampering import Tampering, set_fields, tier, with_steps
 from support.builders.core import budget, cluster, node
 from support.generators.rounds import small
+from support.generators.variants import without_default_limits
 
 from kubestow.framework.build import build_cluster
 from kubestow.models.plan import Binding, Eviction, Fallback, Nomination, Step
@@ -215,6 +216,7 @@ def test_replay_rejects_guarded_victim_that_violates_pdb():
         high.named("p").priority(50),
         budget("app", app="web", allowed=0),
     )
+    snapshot = without_default_limits(snapshot)
     valid = solve(snapshot, OPTIONS)
     assert not valid.evictions
     forged = valid.model_copy(

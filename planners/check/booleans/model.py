@@ -15,6 +15,7 @@ from ortools.sat.python import cp_model
 
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
+from ....framework.planning.default_limits import default_limits
 from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.state.state import State
@@ -172,7 +173,8 @@ def _victims(cluster: Cluster) -> list[int]:
     max_priority = max((pods[i].priority for i in cluster.pending if pods[i].preempts), default=None)
     if max_priority is None:
         return []
-    removable = (v for v in cluster.bound if min_preemptor_priority(cluster, v) <= max_priority)
+    outranked = (v for v in cluster.bound if min_preemptor_priority(cluster, v) <= max_priority)
+    removable = (v for v in outranked if not default_limits(cluster).protects(v))
     return [v for v in removable if never_evict is None or not never_evict[v]]
 
 

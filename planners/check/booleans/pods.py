@@ -5,10 +5,12 @@ Each constraint states a rule of valid plans for the final placement. CompositeP
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from ....framework.definitions import names
 from ....framework.index.quota_charges import charges_on, is_charged
+from ....framework.planning.default_limits import default_limits
 from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ....framework.rules.groups import NO_DOMAIN, Group, groups
@@ -115,6 +117,12 @@ def _preemption_rows(booleans: BooleanModel) -> None:
             is_evicted for v, is_evicted in booleans.evicted.items() if not cluster.pods[v].terminating
         ]
         booleans.model.add(sum(evicted) <= limits.evictions)
+    defaults, counted = default_limits(cluster), defaultdict(list)
+    for v, is_evicted in booleans.evicted.items():
+        for cap in defaults.caps_of(v):
+            counted[cap].append(is_evicted)
+    for cap, evictions in counted.items():
+        booleans.model.add(sum(evictions) <= defaults.caps[cap])
 
 
 def _is_evicted(booleans: BooleanModel, v: int) -> Linear:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
+from ....framework.planning.default_limits import with_fixed_limits
 from ....models.inputs import step_costs
 from ....models.inputs.changes import COPY_OF_NODE_PREFIX, AddNodes
 from ....solver.deadline import OutOfTime
@@ -71,7 +72,7 @@ def core_of(
     if is_minimal or counting_only or cutoff.expired:
         return counted
     # Ask whether any plan places one of the subject's pods. Only a proven "no" has a core.
-    snapshot = replace(cluster.snapshot, asked=tuple(sorted(subject.keys)))
+    snapshot = replace(with_fixed_limits(cluster), asked=tuple(sorted(subject.keys)))
     if not counted and placeable(snapshot, options, cluster).verdict is not Verdict.NO:
         return ()
     search = CoreSearch(snapshot, reasons, options, cluster, cutoff, shows_witnesses=False)

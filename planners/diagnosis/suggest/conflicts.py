@@ -77,7 +77,7 @@ def causes_with_conflicts(
     solved: SolvedRound, better: Plan | None = None, deadline: Deadline = NEVER
 ) -> tuple[PendingCause, ...]:
     """Return the `pending_causes` of a finished plan. Its search has had the time, so this only counts."""
-    causes = pending_causes(solved, better)
+    causes = pending_causes(solved, better, deadline=deadline)
     conflicts = Conflicts(solved, causes)
     for key in islice(conflicts.pods(), _COUNTED_PODS // max(len(solved.cluster.pods), _MIN_PODS)):
         if not deadline.expired:

@@ -21,6 +21,7 @@ from math import inf
 from typing import TYPE_CHECKING, Final
 
 from ....framework.build import build_cluster
+from ....framework.planning.default_limits import fixed_limits, limits_of
 from ....framework.rules.composites import job_of, leaves_of
 from ....instances.gangs.translate import retranslated
 from ....models.conditions import conditions_of
@@ -30,7 +31,6 @@ from ....models.progress import ignore_progress
 from ....models.results.suggest import SuggestDocument, Suggestion, Suggestions
 from ....solver.api import solve_greedy_round, solve_round
 from ....solver.deadline import NEVER, Deadline, monotonic
-from ....solver.plans.document import limits_of
 from ....solver.timetable import at_least_quick
 from ...assumptions import of_suggestions, template_conditions
 from ...causes.facts import fact
@@ -122,6 +122,8 @@ def suggest(
     first_options = replace(solve_options, time_limit=_FIRST_ROUND_SHARE * limit, outer_time_limit=limit)
     before = solve_round(snapshot, first_options, progress, watch=watch)
     note_unchecked(before.plan)
+    # Every trial has the default limits of this round. Otherwise a further step could undo a fix.
+    snapshot = replace(snapshot, limits=fixed_limits(before.cluster))
     placed = before.plan.placed()
     end = at_least_quick(cutoff) if before.cluster.n_nodes <= SMALL_NODES else cutoff
     greedy = cache(partial(solve_greedy_round, snapshot, watch=end.enforcing(), like=before.cluster))

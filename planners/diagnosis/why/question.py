@@ -14,10 +14,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ....framework.build import build_cluster
+from ....framework.planning.default_limits import limits_of, with_fixed_limits
 from ....framework.rules.supported import require_supported
+from ....models.eviction_limits import EvictionLimits
 from ....solver.deadline import Deadline
 from ....solver.options import SolveOptions
-from ....solver.plans.document import limits_of
 from ...interruption import SPENT_SHARE
 from .core import CoreSearch, other_cores
 from .counting import core_by_counting, counting_proof
@@ -86,7 +87,9 @@ def why(
     cluster = build_cluster(snapshot)
     require_supported(cluster)
     subject = find_subject(cluster, name)
-    query = replace(snapshot, asked=tuple(sorted(subject.keys)))
+    # Lifting a rule must not change the default limits, or a core would prove nothing about this round.
+    query = replace(with_fixed_limits(cluster), asked=tuple(sorted(subject.keys)))
+    options = replace(options, limits=EvictionLimits())
     document: dict[str, Any] = {
         "instance": snapshot.name,
         "subject": subject.name,

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ....framework.planning.default_limits import default_limits
 from ....framework.planning.moves.batches import remove_pod
 from ....framework.rules.eviction_limits import never_evict_mask
 from ....framework.rules.preemptor_priority import min_preemptor_priority
@@ -61,6 +62,7 @@ def _possible_victims(cluster: Cluster, preemptors: Sequence[int]) -> list[int]:
         for v in cluster.bound
         if min_preemptor_priority(cluster, v) <= priority
         and (never_evict is None or not never_evict[v])
+        and not default_limits(cluster).forbids(v)
         and (
             (guard := pods[v].min_priority_to_violate_pdb) is None or guard <= priority or pods[v].terminating
         )

@@ -19,6 +19,7 @@ from support.generators.profiles import tiny_gated, tiny_profiled
 from support.generators.quotas import tiny_quotas
 from support.generators.rounds import tiny
 from support.generators.terminating import with_terminating_pods
+from support.generators.variants import without_default_limits
 from support.generators.volumes import tiny_volumes
 from support.generators.whole_groups import tiny_wholes
 from support.oracle.exhaustive import best_plan
@@ -290,7 +291,7 @@ def test_verification_can_stop_while_a_chain_of_affinities_propagates():
 
 @pytest.mark.parametrize("family", [tiny_quotas, tiny_wholes])
 def test_evictable_pods_are_those_with_a_preemptor_on_any_of_their_preemptor_nodes(family):
-    for cluster in (build_cluster(family(seed)) for seed in range(20)):
+    for cluster in (build_cluster(without_default_limits(family(seed))) for seed in range(20)):
         expected = [
             victim
             for victim in sorted(cluster.bound)

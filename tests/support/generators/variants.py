@@ -5,7 +5,7 @@ from random import Random
 
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.kubernetes.label_selectors import LabelSelector
-from support.builders.core import cluster
+from support.builders.core import budget, cluster
 from support.builders.devices import DRIVER
 from support.generators.terminating import during_preemption, with_terminating_pods
 from support.generators.whole_groups import all_whole
@@ -107,3 +107,40 @@ def held(generator):
         return replace(snapshot, limits=replace(snapshot.limits, rights="kube-scheduler"))
 
     return _variant(generator, "held", change)
+
+
+def protective(generator):
+    """Protect some running pods, and add a PDB that may select a whole namespace."""
+
+    def protected(pod, rng):
+        marks = [
+            {"annotations": {"karpenter.sh/do-not-disrupt": "true"}},
+            {"annotations": {"cluster-autoscaler.kubernetes.io/safe-to-evict": "false"}},
+            {"uid": pod.metadata.uid or pod.name},
+        ]
+        if not pod.spec.node_name or rng.random() < 0.75:
+            return pod
+        mark = rng.choice(marks)
+        if "annotations" in mark:
+            mark["annotations"] |= pod.metadata.annotations
+        return pod.model_copy(update={"metadata": pod.metadata.model_copy(update=mark)})
+
+    def change(snapshot, rng):
+        labels = rng.choice([{}, *(pod.metadata.labels for pod in snapshot.pods if pod.spec.node_name)])
+        added = budget("added", dict(labels), allowed=rng.choice((0, 1, 1, 2))).build()
+        return replace(
+            snapshot,
+            pods=tuple(protected(pod, rng) for pod in snapshot.pods),
+            pod_disruption_budgets=(*snapshot.pod_disruption_budgets, added),
+        )
+
+    return _variant(generator, "protective", change)
+
+
+def without_default_limits(snapshot):
+    """Return a round as under `--disruption any`."""
+    return replace(snapshot, limits=replace(snapshot.limits, disruption="any"))
+
+
+def any_disruption(generator):
+    return _variant(generator, "any", lambda snapshot, _: without_default_limits(snapshot))

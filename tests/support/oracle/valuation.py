@@ -19,6 +19,7 @@ from kubestow.framework.rules.spread import (
     requires_all_keys,
     soft_constraints,
 )
+from support.oracle.default_limits import exceeds_default_limits
 from support.oracle.group_valuation import (
     desired_shortfall,
     has_preferences,
@@ -72,14 +73,14 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
     Returns
     -------
     dict of name to (sense, value), or None
-        The tiers, most important first. None if the end state breaks a guard or a pod group's rules.
+        The tiers, most important first. None if the end state breaks a guard, a limit or a pod group's rules.
     """
     if is_broken(cluster, placed, removed):
         return None
     pods = cluster.pods
     evicted = [v for v in removed if not pods[v].terminating]
     tiers = best_level_tiers(cluster, placed, evicted)
-    if tiers is None:
+    if tiers is None or exceeds_default_limits(cluster, evicted):
         return None
     tiers["fallback"] = "min", fallback_excess(cluster, placed, removed)
     tiers["firstAvailable"] = "min", alternative_ranks(cluster, dict(allocations))

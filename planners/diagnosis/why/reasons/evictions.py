@@ -9,10 +9,16 @@ the rule from a snapshot (see `base`).
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
+from .....framework.cycle.runtime import framework_for
+from .....framework.planning.default_limits import default_limits, greedy_harm, may_do_harm
 from .....framework.rules.budgets import budgets, charged_budgets
+from .....framework.rules.eviction_budgets import eviction_budgets
 from .....framework.rules.preemptor_priority import min_preemptor_priority
+from .....framework.rules.queue_preemption import queue_class_of
+from .....models.eviction_limits import GreedyHarm
 from .....models.kubernetes.annotations import NON_PREEMPTIBLE
 from ...edits import at, dropping, dropping_keys, on_pods, on_specs, set_to
 from .base import Reason, listed
@@ -21,8 +27,9 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from .....framework.index.podinfo import PodInfo
-    from .base import Subject
+    from .base import Lift, Subject
 
+_MAX_SEPARATE = 6
 GUARD = "allowDisruptionByPriorityGreaterThanOrEqual"
 
 
@@ -32,6 +39,8 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     yield from _guards(subject)
     yield from _terminating(subject)
     yield from _limits(subject)
+    if may_do_harm(subject.cluster):
+        yield from _default_limits(subject)
     if keys := {p.key for p in subject.cluster.snapshot.pods if NON_PREEMPTIBLE in p.metadata.annotations}:
         lift = on_pods(keys, at("metadata.annotations", dropping_keys(NON_PREEMPTIBLE)))
         text = "limit: no eviction of pods that Volcano or KAI treats as non-preemptible"
@@ -67,6 +76,48 @@ def _limits(subject: Subject) -> Iterator[Reason]:
             )
 
 
+def _default_limits(subject: Subject) -> Iterator[Reason]:
+    """Yield the caps of PDBs and the protected pods that keep some pending pod from evicting others."""
+    cluster, limits = subject.cluster, default_limits(subject.cluster)
+    priority = max(cluster.pods[i].priority for i in (*subject.pods, *cluster.pending))
+    victims = [v for v in cluster.bound if cluster.pods[v].priority < priority or queue_class_of(cluster, v)]
+    if (pod := subject.pods[0]) in cluster.pending:  # the pods on its nodes get reasons of their own first
+        is_eligible = framework_for(cluster, pod).static_mask(pod)
+        victims.sort(key=lambda v: not is_eligible[cluster.pods[v].initial_node])
+    harm, pdbs = greedy_harm(cluster), eviction_budgets(cluster)
+
+    def allowing(more: GreedyHarm) -> Lift:
+        return at("limits.greedy_harm", lambda current: (current or harm).union(more))
+
+    counts = Counter(cap for v in victims for cap in limits.caps_of(v))
+    for caps in _grouped([cap for cap, n_victims in counts.items() if n_victims > limits.caps[cap]]):
+        allowed = {pdbs[cap].key: limits.caps[cap] for cap in caps}
+        yield Reason(
+            kind="limit",
+            object=f"PodDisruptionBudget {listed(list(allowed))}",
+            field="--disruption",
+            text=f"default limit: PDB {listed(list(allowed))} is violated no further than by kube-scheduler",
+            lift=allowing(GreedyHarm(frozenset((key, len(cluster.pods)) for key in allowed))),
+            source=allowed,
+        )
+    for pods in _grouped([v for v in victims if limits.protects(v)]):
+        keys = [cluster.pods[v].key for v in pods]
+        why = f" ({limits.protects(pods[0])})" if len(pods) == 1 else ""
+        yield Reason(
+            kind="limit",
+            object=f"Pod {listed(keys)}",
+            field="--disruption",
+            text=f"default limit: no eviction of the protected {listed(keys)}{why}",
+            lift=allowing(GreedyHarm(protected_victims=frozenset(keys))),
+            source=keys,
+        )
+
+
+def _grouped(items: list[int]) -> list[list[int]]:
+    """Keep the first items apart and merge the rest, since each reason costs the search some rounds."""
+    return [*([item] for item in items[:_MAX_SEPARATE]), *filter(None, [items[_MAX_SEPARATE:]])]
+
+
 def _preemption_policies(subject: Subject) -> Iterator[Reason]:
     cluster = subject.cluster
     lowest = min((min_preemptor_priority(cluster, v) for v in cluster.bound), default=None)
@@ -85,7 +136,7 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
 def _guards(subject: Subject) -> Iterator[Reason]:
     """Yield a reason for each guard value among the running pods that have a PDB, and one for each such PDB.
 
-    A PDB of unguarded pods is not listed, because every preemptor has the priority to violate it.
+    Every preemptor has the priority to violate a PDB of unguarded pods, so only a limit can protect those.
     """
     cluster = subject.cluster
     guarded: dict[int, list[PodInfo]] = {}
