@@ -302,6 +302,21 @@ class ExtraRight(PlanModel):
     pods: tuple[str, ...]
 
 
+class GreedyVariant(PlanModel):
+    """The tier values of greedy with one change.
+
+    For `scoring`, it has NodeResourcesFit's `strategy` and `resources`, and otherwise a random `seed`.
+    """
+
+    change: Literal["scoring", "ties", "order"]
+    strategy: str | None = None
+    resources: tuple[str, ...] = ()
+    seed: int | None = None
+    values: dict[str, int] = {}
+    admissible: bool = True
+    exceeds_limits: bool = False
+
+
 class Plan(DocumentModel):
     """The result of one scheduling round (docs/output.md).
 
@@ -311,8 +326,8 @@ class Plan(DocumentModel):
     optimal plan has `without_violations` if it violates a PodDisruptionBudget, and `extra_rights`; if those
     could not be counted in time, it has `extra_rights_unknown` instead. That of `solve` has its `losses`.
     The plans of `solve` and `compare` list the running gangs that they break in `broken_gangs`.
-    An optimal plan with victims has `immediate_bindings`: they are valid before any victim leaves. Up to
-    0.6.0 they need not be.
+    A plan with victims has `immediate_bindings`: they are valid before any victim leaves. Old plans may not.
+    A plan that is a run of greedy with other settings, ties or order names that `greedy_variant`.
     Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.
     A given plan may use the quota of `released_jobs`, which Kueue has evicted; it is then inadmissible.
     """
@@ -347,8 +362,10 @@ class Plan(DocumentModel):
     preconditions: tuple[NodePrecondition, ...] = ()
     other_systems: tuple[str, ...] = ()
     released_jobs: tuple[str, ...] = ()
+    greedy_variant: GreedyVariant | None = None
 
     omitted_if_empty = (
+        "greedy_variant",
         "immediate_bindings",
         "other_systems",
         "released_jobs",
@@ -461,16 +478,6 @@ class RunningPods(SparseModel):
     optimal: int
     greedy: int
     equal_rights: int | None = None
-
-
-class GreedyVariant(PlanModel):
-    """The tier values of greedy with one change; for `scoring`, NodeResourcesFit's strategy and resources."""
-
-    change: Literal["scoring", "ties", "order"]
-    strategy: str | None = None
-    resources: tuple[str, ...] = ()
-    values: dict[str, int] = {}
-    admissible: bool = True
 
 
 class GreedyVariants(PlanModel):

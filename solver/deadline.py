@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
     from ..models.progress import ProgressListener
 
-_clocks: list[Callable[[], float]] = [time.monotonic]
+_clocks: list[Callable[[], float]] = [time.monotonic]  # the last one is in use
 _conditions: ContextVar[tuple[Callable[[], bool], ...]] = ContextVar("conditions", default=())
 
 
@@ -48,6 +48,19 @@ def use_clock(clock: Callable[[], float]) -> Iterator[None]:
         yield
     finally:
         _clocks.pop()
+
+
+@contextmanager
+def stopped_clock() -> Iterator[None]:
+    """Keep the time of a block out of every time limit of this process."""
+    clock = _clocks[-1]
+    stopped_at = clock()
+    _clocks[-1] = lambda: stopped_at
+    try:
+        yield
+    finally:
+        seconds = clock() - stopped_at
+        _clocks[-1] = lambda: clock() - seconds
 
 
 @contextmanager

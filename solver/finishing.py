@@ -10,6 +10,7 @@ from .deadline import NEVER, Deadline, OutOfTime, uninterrupted
 from .failures import containing_errors
 from .polish.candidate import EditablePlan
 from .polish.filling import fill_free_capacity
+from .polish.nominated_domains import keep_nominated_domains
 from .polish.relocation import relocate
 from .polish.reprieve import drop_needless_waits, reprieve
 from .polish.running_gangs import spare_running_gangs
@@ -62,6 +63,8 @@ def polished(
         before = plan.outcome
         with containing_errors(), suppress(OutOfTime), uninterrupted():
             relocate(plan, baseline, max(min(deadline, end).remaining, half), result.problem)
+        with _until(end):
+            keep_nominated_domains(plan, result.problem, options, end)
         if not proven and plan.outcome is not before:
             with _until(end):
                 reprieve(plan)

@@ -282,10 +282,19 @@ class SteeredSearch(PlanSearch):
             if self.is_ahead_of_greedy:
                 round_.measure_replay()
             greedy, end = round_.greedy_result(), round_.end_of_search()
-            return Starts(greedy.outcome, self._with_variant(known), end, greedy.inadmissible_variant)
+            guide = greedy.better_run.outcome if greedy.better_run else None
+            return Starts(greedy.outcome, self._with_variant(known), end, guide)
 
         bounding = partial(self._search, None, share=BOUNDING_SHARE)
         return search_steered_runs(self._cluster, options, self._clock.start, bounding, starts)
 
+    def with_greedy(self, result: RoundResult) -> RoundResult | None:
+        """Also let any run of greedy within the limits be the answer, with its steps as they are."""
+        own = super().with_greedy(result)
+        run = self._round.greedy_result().better_run
+        if run is None or run.value.costs >= (own or result).valuation.costs:
+            return own
+        return replace(result, best=run.outcome, valuation=run.value)
+
     def _unchecked_variant(self) -> Outcome | None:
-        return None  # `search_steered_runs` has taken it if it is a steered run
+        return None

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack, closing
 from dataclasses import replace
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Final, Literal, TypeVar
 
 from ..framework.build import build_cluster
 from ..framework.planning.default_limits import NO_HARM, greedy_harm, limits_of, may_do_harm, set_greedy_harm
@@ -38,6 +38,7 @@ from .engines.shared_round import SharedRound
 from .extension_classes import class_notes, read_tier_costs
 from .failures import collecting_errors, containing_errors
 from .greedy_pace import GreedyPace
+from .greedy_variants import run_variants
 from .plan_search import PlanSearch, SteeredSearch
 from .plans.document import build_plan, with_bounds
 from .plans.greedy_baseline import GreedyResult, greedy_outcome
@@ -63,8 +64,6 @@ if TYPE_CHECKING:
     from .search.result import RoundResult
 
 T = TypeVar("T")
-Variants: TypeAlias = "Callable[[Cluster, GreedyResult], GreedyResult]"
-"""Adds other runs of greedy to its result. The answer is at least as good as their best plan."""
 
 
 def with_unmet(solved: SolvedRound) -> SolvedRound:
@@ -79,13 +78,18 @@ def _with_notes(solved: SolvedRound, notes: Iterable[str]) -> SolvedRound:
 
 def _greedy_task(
     shared: SharedRound,
-    task: tuple[Variants | None, Deadline | None],
+    task: tuple[bool, Deadline | None],
     send: Callable[[GreedyResult | ExpectedEnd], None],
 ) -> tuple[Plan, float] | None:
     """From a child process, send when greedy may end, then its run. Given a deadline, finish its plan."""
-    variants, end = task
+    with_variants, end = task
     round_ = RoundRun(
-        shared.snapshot, shared.options, ignore_progress, 0.0, cluster=shared.cluster, variants=variants
+        shared.snapshot,
+        shared.options,
+        ignore_progress,
+        0.0,
+        cluster=shared.cluster,
+        with_variants=with_variants,
     )
     round_.baseline.on_estimate = lambda at: send(ExpectedEnd(at))
     send(round_.baseline.result())
@@ -107,7 +111,8 @@ class RoundRun:
     """One round. The constructor starts the clock, and indexes the `cluster` unless it is given.
 
     Call `greedy` alone; or `optimal` or `both`, then `with_final_bounds`, and last `with_time_notes`. These
-    may start processes, so use it as a context manager. The arguments are those of `solve_round`.
+    may start processes, so use it as a context manager. The arguments are those of `solve_round`;
+    `with_variants` also runs greedy with other settings, ties and orders.
     """
 
     def __init__(
@@ -120,11 +125,11 @@ class RoundRun:
         like: Cluster | None = None,
         *,
         cluster: Cluster | None = None,
-        variants: Variants | None = None,
+        with_variants: bool = False,
     ) -> None:
         self.clock = RoundClock(options)
         self.interrupted = False
-        self.listener, self._loading_seconds, self._variants = listener, waited, variants
+        self.listener, self._loading_seconds, self._with_variants = listener, waited, with_variants
         self.cluster = cluster or build_cluster(
             options.applied_to(snapshot), listener, like=like if after is None else after.cluster
         )
@@ -158,6 +163,8 @@ class RoundRun:
 
     def optimal(self, progress: ProgressCallback | None, known: Outcome | None = None) -> SolvedRound:
         """Return the better of the best admissible plan and greedy's outcome: replayed, without bounds."""
+        # Under kube-scheduler's rights, the search may not find a plan that a variant of greedy does.
+        self._with_variants |= isinstance(self._search, SteeredSearch) and self.clock.options.methods is None
         self._start_greedy()
         with self.clock.charging(SEARCH_STAGE), self.clock.under_work_limit():
             result = self._search.run(progress, known)
@@ -252,11 +259,16 @@ class RoundRun:
             from .search.exact import require_usable_methods
 
             require_usable_methods(cluster, options)
-        is_forked = len(cluster.pending) >= _LATE_BASELINE_PODS and has_spare_core(options)
+        is_large = len(cluster.pending) >= _LATE_BASELINE_PODS
+        if is_large and not options.work_limit:
+            from .kernel.compiler import prepare_search
+
+            prepare_search(self.clock.end)
+        is_forked = is_large and has_spare_core(options)
         if is_forked:
             prepare_greedy(cluster)
             State.initial(cluster)  # it indexes the devices, which both processes then share
-            task = self._variants, self.clock.end_of_finish if self._needs_greedy_plan else None
+            task = self._with_variants, self.clock.end_of_finish if self._needs_greedy_plan else None
             self.baseline.delegate_to(
                 BackgroundTask(_greedy_task, SharedRound(cluster.snapshot, options, [cluster]), task)
             )
@@ -328,7 +340,8 @@ class RoundRun:
             result = GreedyResult(outcome, value, self.clock.elapsed, greedy_harm(cluster))
             try:
                 with containing_errors():
-                    result = self._variants(cluster, result) if self._variants else result
+                    if self._with_variants:
+                        result = run_variants(self.clock.options, cluster, result)
             except KeyboardInterrupt:
                 self.interrupted = True
         return result

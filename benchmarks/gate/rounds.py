@@ -35,7 +35,7 @@ class GateRound:
     kube_version : str, optional
         The release of kube-scheduler, if it is not the default.
     setting : str, optional
-        `uncompiled` runs it as just after an installation. `custom-tier` adds a tier without an encoder.
+        `uncompiled` runs it without Numba. `custom-tier` adds a tier without an encoder.
     """
 
     name: str

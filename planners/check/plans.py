@@ -26,6 +26,7 @@ from ...framework.state.state import State
 from ...models import tiers
 from ...models.certificate import NODE_RELAXATIONS, VERIFIABLE_RELAXATIONS
 from ...models.other_systems import without_reservations
+from ...solver.greedy_variants import varied
 from ...solver.plans.device_allocations import chosen_devices
 from ...solver.plans.greedy_baseline import greedy_outcome
 from ...solver.plans.objective import evaluate_outcome
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
     from ...framework.index.cluster import Cluster
+    from ...framework.state.moves import Move
     from ...models.certificate import Certificate
     from ...models.plan import Plan, Tier
     from ...models.snapshot import Snapshot
@@ -134,10 +136,15 @@ def _check_inadmissible(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
         broken_rule = f"it assumes that the quota of Workload {released[0]} is free"
     if not broken_rule:
         yield Finding("the plan is not admissible", False, "no rule of a plan is broken")
-    elif plan.scheduler == "optimal" and greedy_outcome(cluster)[0].moves != tuple(moves):
+    elif plan.scheduler == "optimal" and _greedy_moves(cluster, plan) != tuple(moves):
         yield Finding("the plan is admissible, or greedy's outcome", False, broken_rule)
     else:
         yield Finding("the plan is not admissible", True, broken_rule)
+
+
+def _greedy_moves(cluster: Cluster, plan: Plan) -> tuple[Move, ...]:
+    """Return the steps of greedy, or of the variant that a plan names."""
+    return greedy_outcome(varied(cluster, plan.greedy_variant) if plan.greedy_variant else cluster)[0].moves
 
 
 def _check_default_limits(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
@@ -157,7 +164,7 @@ def _check_rights(cluster: Cluster, plan: Plan) -> Iterator[Finding]:
     """Repeat the preemptions of a plan that is held to kube-scheduler's rights."""
     if plan.scheduler == "optimal" and plan.stats.admissible and plan.evictions and is_held(cluster):
         outcome = outcome_of(plan, moves_of(cluster, plan), chosen_devices(cluster, plan))
-        holds = is_steered_run(cluster, outcome) or greedy_outcome(cluster)[0].moves == outcome.moves
+        holds = is_steered_run(cluster, outcome) or _greedy_moves(cluster, plan) == outcome.moves
         detail = (
             "its cycles were repeated" if holds else "its cycles choose other victims, or none; solve again"
         )

@@ -54,9 +54,10 @@ def analysed(
     `explain` adds the caller's results, such as root causes. It always runs, beside the later analyses.
     """
     clock, deadline = round_.clock, round_.start_analyses()
-    rights = RightsCount(best.cluster, best.outcome)
+    runs = round_.baseline.result()
+    rights = RightsCount(best.cluster, best.outcome, [runs.outcome, *(runs.better_run or ())[:1]])
     estimate = partial(estimate_without_violations, best)
-    fair = EqualRightsSearch(rights, round_.baseline.result(), clock, deadline)
+    fair = EqualRightsSearch(rights, runs, clock, deadline)
     violates = without_violations and any(eviction.violates for eviction in best.plan.evictions)
     on_rights: list[Callable[[], object]] = [rights.relying_pods]
     on_rights += [fair.first_plan, fair.better_plan] if greedy else []

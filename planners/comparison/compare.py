@@ -7,7 +7,6 @@ objective in order of importance; for example, `scheduled[P]` counts the placed 
 from __future__ import annotations
 
 from dataclasses import replace
-from functools import partial
 from typing import TYPE_CHECKING
 
 from ...framework.planning.measures.running_pods import running_pods
@@ -30,7 +29,6 @@ from ..harm.gangs import with_broken_gangs
 from ..harm.notes import harm_notes
 from .analyses import analysed, reserve_analyses
 from .given import score_given
-from .greedy_variants import run_variants
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -93,8 +91,7 @@ def compare(
         harm.extend(harm_notes(best, others["greedy"], deadline=deadline, counts_pods=False))
         return plan
 
-    variants = partial(run_variants, options) if with_variants else None
-    with RoundRun(snapshot, options, watch, waited, variants=variants) as round_:
+    with RoundRun(snapshot, options, watch, waited, with_variants=with_variants) as round_:
         reserve_analyses(round_, with_equal_rights=True)
         best, others["greedy"] = round_.both(progress, start_outcome)
         best, equal_rights = analysed(

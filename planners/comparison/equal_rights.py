@@ -14,7 +14,6 @@ from ...framework.planning.default_limits import fixed_limits
 from ...models.plan import Plan, Stats
 from ...solver.deadline import Deadline, uninterrupted
 from ...solver.plans.document import build_plan
-from ...solver.plans.objective import evaluate_outcome
 from ...solver.plans.replay import replay
 from ...solver.round_clock import OPTIONAL_SHARE, RoundClock
 from ...solver.work import metering
@@ -78,18 +77,14 @@ class EqualRightsSearch:
     def _best_plan(self, search: RunSearch) -> EqualRights:
         cluster, greedy, prefer = self._rights.cluster, self._greedy, self._options.prefer
         outcome, value = search.incumbent.best, search.incumbent.valuation
-        if greedy.best_variant:
-            of_variant = evaluate_outcome(cluster, greedy.best_variant, prefer)
-            if of_variant.costs < value.costs:
-                outcome, value = greedy.best_variant, of_variant
-        if greedy.value.costs <= value.costs:
-            return EqualRights(None)
+        if greedy.best_run.value.costs <= value.costs:
+            if greedy.better_run is None:
+                return EqualRights(None)
+            outcome, value = greedy.better_run
         limits = replace(fixed_limits(cluster), rights="kube-scheduler")
         if any(cluster.pods[i].terminating for i in outcome.victims):  # fewer pods may wait for those
             cluster = build_cluster(replace(cluster.snapshot, limits=limits), like=cluster)
-        is_variant = outcome is greedy.best_variant
-        plan = build_plan(
-            cluster, outcome, value, None, "greedy" if is_variant else "optimal", Stats(verified=True)
-        )
+        stats = Stats(verified=True, admissible=outcome.admissible)
+        plan = build_plan(cluster, outcome, value, None, "greedy" if outcome.variant else "optimal", stats)
         replay(cluster, plan, prefer)
         return EqualRights(plan.model_copy(update={"limits": limits.document()}))

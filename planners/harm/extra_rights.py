@@ -1,14 +1,16 @@
 """Find the placements of a plan that rely on a preemption which kube-scheduler does not make.
 
 The plan steers kube-scheduler's cycles (`solver.steering`). A nominated pod *relies* on a right if they do
-not give it its node, and so do the other members of its group.
+not give it its node, and so do the other members of its group. What a run of greedy does needs no right: a
+plan that is no better than that run relies on none, and nor does a pod or group that it places alike.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from contextlib import suppress
 from dataclasses import dataclass
+from itertools import product
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -26,7 +28,7 @@ from ...solver.plans.roles import with_roles
 from ...solver.steering.run import Guide, SteeredRun, units_by_priority
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...framework.definitions.arrays import Ints
     from ...framework.index.cluster import Cluster
@@ -40,7 +42,8 @@ _NO_PODS: Final = np.zeros((0, 2), dtype=np.int64)
 
 def with_extra_rights(solved: SolvedRound, plan: Plan | None = None) -> Plan:
     """Return a round's plan, or a later version of it, with its `extra_rights` or `extra_rights_unknown`."""
-    relying = relying_pods(solved.cluster, solved.outcome, solved.note_seconds)
+    greedy = [solved.baseline[0]] if solved.baseline else []
+    relying = relying_pods(solved.cluster, solved.outcome, solved.note_seconds, greedy)
     return with_counted_rights(solved.cluster, plan or solved.plan, relying)
 
 
@@ -57,11 +60,11 @@ def with_counted_rights(cluster: Cluster, plan: Plan, relying: Mapping[int, righ
 
 
 def relying_pods(
-    cluster: Cluster, outcome: Outcome, seconds: float = _SECONDS
+    cluster: Cluster, outcome: Outcome, seconds: float = _SECONDS, greedy_runs: Sequence[Outcome] = ()
 ) -> dict[int, rights.Right] | None:
     """Return the right on which each such pod relies; None if the cycles take more than some `seconds`."""
     with suppress(OutOfTime), Deadline.after(seconds).enforced():
-        return RightsCount(cluster, outcome).relying_pods()
+        return RightsCount(cluster, outcome, greedy_runs).relying_pods()
     return None
 
 
@@ -71,6 +74,7 @@ class RightsCount:
 
     cluster: Cluster
     outcome: Outcome
+    greedy_runs: Sequence[Outcome] = ()
     has_found_any: bool = False
 
     @property
@@ -100,8 +104,19 @@ class RightsCount:
             costs = evaluate_outcome(cluster, run.outcome(), end=run.state).costs
             if costs > evaluate_outcome(cluster, outcome).costs:
                 relying = dict.fromkeys(others, rights.BEYOND_NEED)
+        if relying and any(map(self._is_no_better_than, self.greedy_runs)):
+            relying = {}
+        for unit, greedy in product(units if relying else (), self.greedy_runs):
+            if Counter(map(greedy.placed.get, unit)) == Counter(map(outcome.placed.get, unit)):
+                for i in unit:
+                    relying.pop(i, None)
         self.has_found_any = bool(relying)
         return relying
+
+    def _is_no_better_than(self, other: Outcome) -> bool:
+        return (
+            evaluate_outcome(self.cluster, other).costs <= evaluate_outcome(self.cluster, self.outcome).costs
+        )
 
 
 def _named_rights(cluster: Cluster, outcome: Outcome) -> Iterator[tuple[int, rights.Right | None]]:

@@ -55,7 +55,7 @@ class PricedSearch(RelaxedProblem):
         """Return a tier's relaxation, creating it if needed; None if the kernel is unavailable."""
         priced = self.model(tier)
         if priced not in self._relaxations and (
-            kernel := load_kernel(relaxation_kernel, self.state.deadline)
+            kernel := load_kernel(relaxation_kernel, self.state.deadline, optional=not self.state.is_large)
         ):
             array_model = priced.model
             self._relaxations[priced] = NodeRelaxation(array_model, kernel, self.state.options.seed)

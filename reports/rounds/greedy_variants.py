@@ -23,15 +23,18 @@ def variant_line(
         return [values.get(t.name, t.greedy) * (-1 if t.sense == "max" else 1) for t in tiers]
 
     optimal = costs({tier.name: tier.optimal for tier in tiers})
+    runs = tuple(sorted(runs, key=lambda run: run.exceeds_limits))
     matching = [run for run in runs if costs(run.values) <= optimal]
     if setting := next((run for run in matching if run.change == "scoring"), None):
-        return f"A setting does as well {_extent(comparison, [setting])}: {_change(setting)}."
+        extent = _extent(comparison, [setting])
+        return f"A setting does as well {extent}: {_change(setting)}{_excess([setting])}."
     if matching:
         changes = dict.fromkeys(run.change for run in matching)
         tried = count(sum(run.change in changes for run in runs), "run")
         causes = " or ".join(_CHANGES[change] for change in changes)
         extent = _extent(comparison, matching)
-        return f"By chance it does as well {extent}: {len(matching)} of {tried} with {causes}."
+        share = f"{len(matching)} of {tried}"
+        return f"By chance it does as well {extent}: {share} with {causes}{_excess(matching)}."
     if only_caveats:
         return ""
     best = min(runs, key=lambda run: costs(run.values))
@@ -40,7 +43,11 @@ def variant_line(
     if costs(best.values) >= costs({}):
         return f"No better in {tried}."
     reached = f"{best.values.get(deciding.name, deciding.greedy)} against {deciding.optimal}"
-    return f"Still behind in {tried}: at best {reached}, with {_change(best)}."
+    return f"Still behind in {tried}: at best {reached}, with {_change(best)}{_excess([best])}."
+
+
+def _excess(runs: list[GreedyVariant]) -> str:
+    return ", but beyond the default limits" if all(run.exceeds_limits for run in runs) else ""
 
 
 def _extent(comparison: Comparison, runs: list[GreedyVariant]) -> str:

@@ -246,7 +246,7 @@ def releasing_victim(problem: Problem, kind: DeviceKind, nodes: Container[int]) 
     if not holders:  # if pods move, a holder on another node may leave too
         return problem.mobility is not None or problem.devices.may_be_free(kind), None
     # All holders must leave, so crediting the release to any one of them is a relaxation.
-    can_leave = all(i in problem.victim_of for i in holders)
+    can_leave = all(isinstance(i, int) for i in consumers) and all(i in problem.victim_of for i in holders)
     return False, problem.victim_of[min(holders)].index if can_leave else None
 
 

@@ -40,6 +40,7 @@ from ..deadline import Deadline, OutOfTime, monotonic, peek_clock
 from ..engines.base import Lost
 from ..engines.engine import engine_for
 from ..engines.shared_round import SharedRound
+from ..kernel.compiler import prepare_search
 from ..plans.bound import Bound, Source
 from ..plans.objective import evaluate_outcome
 from ..plans.outcome import Outcome
@@ -47,8 +48,9 @@ from ..plans.trivial_bounds import trivial_bound
 from ..search.array_search import bound_open_tiers, new_relaxation
 from ..search.audit import Audit
 from ..search.incumbent import Incumbent
+from ..search.params import default_params
 from ..search.result import RoundResult, build_with_grace, result_without_search
-from ..search.state import Tally, statistics_of
+from ..search.state import Tally, decisions, statistics_of
 from ..search.tier_search import RoundSearch
 from .components import Part, find_parts, merged
 from .outcomes import restrict, unite
@@ -112,6 +114,8 @@ def search_round(
             problem, options, progress, start, listener=listener, baseline=baseline, audit=audit
         )
         return replace(search.run([greedy], warm_start), problem=problem)
+    if decisions(problem) > default_params().small_model:
+        prepare_search(deadline)
     audit = audit or Audit(cluster, options)
     return _PartSearches(problem, greedy, options, progress, start, warm_start, audit).search(parts)
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from .layouts import Amount, Layout, Measure, Use
 
 PERMANENT: Final = -1
-"""The holders of a claim if one of its pods runs in every plan."""
+"""The holders of a claim if one of its consumers stays in every plan."""
 UNUSED: Final = -2
 """The holders of a claim without a running pod on the node. Some plan may deallocate it."""
 IDLE: Final = -3
@@ -81,6 +81,8 @@ def read_occupancy(
         if claim in idle:
             return IDLE
         consumers = devices.claims.reserved.get(claim, ())
+        if not all(isinstance(i, int) for i in consumers):  # only a pod can leave
+            return PERMANENT
         running = [i for i in consumers if isinstance(i, int) and pods[i].initial_node == node]
         if not running or not all(i in victim_of for i in running):
             return PERMANENT if running else UNUSED

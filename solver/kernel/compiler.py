@@ -1,7 +1,7 @@
 """Load the compiled kernels from Numba's cache; run as a program, fill that cache.
 
-Compiling takes about a minute, once for each installation. A search that cannot spare the time starts a
-process that compiles, and goes on without the kernels until they are ready.
+Compiling takes about a minute, once for each installation. The first large search waits for it, and that
+time counts towards no limit. Small searches do without the kernels until then.
 """
 
 from __future__ import annotations
@@ -9,7 +9,6 @@ from __future__ import annotations
 import hashlib
 import inspect
 import os
-import subprocess
 import sys
 import threading
 from collections.abc import Callable
@@ -24,6 +23,7 @@ import numpy as np
 from ...framework.loops import group_reprieve, node_ranks
 from ...framework.loops.active import INTERPRETED, Loops, install
 from ...models.progress import BACKGROUND_WORK
+from ..deadline import stopped_clock
 from ..work import is_metering
 from . import (
     assignment,
@@ -110,35 +110,36 @@ _MODULES: Final[dict[Source, tuple[ModuleType, ...]]] = {
 }
 # Numba's options: no reference counting, no checks for division by zero, and no rewrite passes.
 _OPTIONS: Final = {"_nrt": False, "error_model": "numpy", "no_rewrites": True}
-# Seconds that must be left to import Numba and read its cache, and to compile if there is no writable cache.
+# Seconds that must be left to import Numba and read its cache.
 _MIN_SECONDS_TO_LOAD: Final = 0.5
-_MIN_SECONDS_TO_COMPILE: Final = 120.0
 
-_COMPILING: Final = "compiling the search, once, for about a minute"
+_COMPILING: Final = "compiling the search, once, for about a minute; the time limit waits"
 
 _lock: Final = threading.Lock()
+_waiting: Final = threading.Lock()
 _loaded: dict[str, Kernel] = {}
 
 
 def load_kernel(module: ModuleType, deadline: Deadline, *, optional: bool = False) -> Kernel | None:
-    """Return a module's compiled `run_task`, or None if it is not ready. Under a work limit it waits.
+    """Return a module's compiled `run_task`; None if there is no time to load it, or Numba is unusable.
 
-    A missing kernel is compiled for later, unless it is `optional`.
+    This waits for the compiler, unless the kernel is `optional` and there is no work limit.
     """
     if is_metering():  # the result must not depend on what was loaded before
         return _load(module, compiling=True) if deadline.remaining >= _MIN_SECONDS_TO_LOAD else None
     if module.__name__ in _loaded or deadline.remaining < _MIN_SECONDS_TO_LOAD:
         return _loaded.get(module.__name__)
-    if is_compiling():
-        return None
-    kernel = _load(module, compiling=False)
-    if kernel is not None or optional:
-        return kernel
-    if _can_write_cache(module):
-        start_compiler()
-    elif deadline.remaining > _MIN_SECONDS_TO_COMPILE:
-        return _load(module, compiling=True)
-    return None
+    if _load(module, compiling=False) is None and not optional:
+        BACKGROUND_WORK[_COMPILING] = _waiting.locked  # another process may be compiling
+        with _waiting, stopped_clock():
+            compile_all()
+    return _loaded.get(module.__name__)
+
+
+def prepare_search(deadline: Deadline) -> None:
+    """Have the kernels compiled before a large search starts processes, whose clocks would not stop."""
+    if not is_metering():
+        load_kernel(search, deadline)
 
 
 @cache
@@ -161,21 +162,6 @@ def load_loop(loop: Callable[..., Any]) -> Callable[..., Any]:
 def load_kernel_for_tiny_task(module: ModuleType) -> Kernel:
     """Return a module's `run_task`, interpreted unless it is loaded: that is faster than importing Numba."""
     return _loaded.get(module.__name__) or np.errstate(all="ignore")(module.run_task)
-
-
-def is_compiling() -> bool:
-    """Whether this process has started a compiler that is still running."""
-    has_started = start_compiler.cache_info().currsize > 0  # it is cached, so a second call starts nothing
-    return has_started and start_compiler().poll() is None
-
-
-@cache
-def start_compiler() -> subprocess.Popen[bytes]:
-    """Start the process that fills the cache. It outlives a short run, for the benefit of the next one."""
-    BACKGROUND_WORK[_COMPILING] = is_compiling
-    null = subprocess.DEVNULL
-    command = [sys.executable, "-P", "-m", "kubestow.solver.kernel.compiler"]
-    return subprocess.Popen(command, stdin=null, stdout=null, stderr=null)
 
 
 def source_digest(module: Source) -> str:
@@ -232,13 +218,6 @@ def _prebuilt(module: Source) -> Any:
     return None
 
 
-def _can_write_cache(module: ModuleType) -> bool:
-    """Whether Numba can be imported and has a writable cache folder."""
-    with suppress(ImportError):
-        return bool(_dispatcher(module).stats.cache_path)
-    return False
-
-
 class _NotCached(Exception):
     """A kernel is not in the cache, and compiling was not allowed."""
 
@@ -274,7 +253,7 @@ def _compile(dispatcher: Any, *, compiling: bool) -> None:
                 return
             if not compiling:
                 raise _NotCached
-            BACKGROUND_WORK[_COMPILING] = _lock.locked
+            BACKGROUND_WORK[_COMPILING] = lambda: _lock.locked() or _waiting.locked()
 
         def on_end(self, event: object) -> None: ...
 

@@ -70,8 +70,7 @@ def build_plan(
     diagnosis_deadline : Deadline
         The unscheduled pods that are left by then get the message `NOT_DIAGNOSED`.
     """
-    if scheduler == "optimal":
-        outcome = with_roles(cluster, outcome)
+    outcome = with_roles(cluster, outcome, keeps_preemptors=scheduler == "greedy")
     waits_for = outcome.waits_for or {}
     keys, names = [p.key for p in cluster.pods], cluster.node_names
     evictions = _evictions(cluster, outcome, valuation)
@@ -90,7 +89,8 @@ def build_plan(
     if scheduler == "optimal":
         conditions = with_queue_conditions(conditions, cluster, outcome.placed, outcome.victims)
     elif outcome.victims:
-        conditions += ranking_conditions(cluster.snapshot, (cluster.pods[i].pod for i in outcome.nominations))
+        preemptors = (cluster.pods[i].pod for i, victims in outcome.nominations.items() if victims)
+        conditions += ranking_conditions(cluster.snapshot, preemptors)
     plan = Plan(
         conditions=conditions,
         other_systems=deciding_systems(cluster.snapshot) if scheduler == "greedy" else (),
@@ -114,7 +114,7 @@ def build_plan(
             for i, victims in outcome.nominations.items()
             if i in outcome.placed
         ),
-        immediate_bindings=scheduler == "optimal" and bool(outcome.victims),
+        immediate_bindings=bool(outcome.victims),
         evictions=evictions,
         placements=tuple(
             Placement(pod_group=d.group.key, key=d.key, domain=d.domain, scheduled=d.scheduled)
@@ -137,6 +137,7 @@ def build_plan(
         limits=limits_of(cluster),
         weight_by=cluster.snapshot.weight_by,
         stats=stats,
+        greedy_variant=outcome.variant,
         notes=(COUNTER_LEAK.note(cluster.release.version),) if names_leak else (),
     )
     return with_bounds(plan, valuation, bounds or {})

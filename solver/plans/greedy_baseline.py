@@ -22,11 +22,18 @@ if TYPE_CHECKING:
     from ...models.plan import GreedyVariant
 
 
+class GreedyRun(NamedTuple):
+    """The outcome of greedy or of a variant. It needs no right that kube-scheduler lacks."""
+
+    outcome: Outcome
+    value: ObjectiveVector
+
+
 class GreedyResult(NamedTuple):
     """Greedy's result. `seconds` includes indexing, and `harm` sets the default limits.
 
-    A comparison also runs `variants` of greedy, of which `best_variant` is the best admissible outcome.
-    An `inadmissible_variant` that beats it and greedy can only guide a steered run.
+    Some rounds also run `variants` of greedy. Of those within the default limits, `best_variant` is the best
+    admissible outcome, and `better_run` the best of all if that beats greedy's own.
     """
 
     outcome: Outcome
@@ -35,7 +42,12 @@ class GreedyResult(NamedTuple):
     harm: GreedyHarm = NO_HARM
     variants: tuple[GreedyVariant, ...] = ()
     best_variant: Outcome | None = None
-    inadmissible_variant: Outcome | None = None
+    better_run: GreedyRun | None = None
+
+    @property
+    def best_run(self) -> GreedyRun:
+        """The best of greedy's runs within the default limits."""
+        return self.better_run or GreedyRun(self.outcome, self.value)
 
 
 def greedy_outcome(

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from ...framework.dra.allocation import Allocation
     from ...framework.index.cluster import Cluster
     from ...framework.state.state import State
-    from ...models.plan import Plan
+    from ...models.plan import GreedyVariant, Plan
 
 
 @dataclass(frozen=True)
@@ -43,6 +43,8 @@ class Outcome:
         `with_roles` has derived the roles of an optimal plan, which takes a pass through the filters.
     has_leak_mattered : bool
         Whether the counter leak of its release hid an allocation from greedy.
+    variant : GreedyVariant or None
+        The variant of greedy whose run it is.
     """
 
     moves: tuple[Move, ...] = ()
@@ -54,6 +56,7 @@ class Outcome:
     waiting: Mapping[int, int] = field(default_factory=dict)
     waits_for: Mapping[int, tuple[int, ...]] | None = None
     has_leak_mattered: bool = field(default=False, compare=False)
+    variant: GreedyVariant | None = field(default=None, compare=False)
 
     @classmethod
     def without_roles(cls, moves: Sequence[Move], allocations: Mapping[str, Allocation]) -> Outcome:

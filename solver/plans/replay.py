@@ -2,7 +2,7 @@
 
 The replay is independent of the encoders and the solver. A plan passes if each binding passes every filter at
 its step, evictions follow the rules, the lists match the steps, and every tier has its recomputed value.
-An optimal plan's bindings must also be valid alone (`role_errors`).
+A plan's bindings must also be valid alone (`role_errors`).
 Source: docs/model.md.
 """
 
@@ -272,8 +272,7 @@ def _list_errors(cluster: Cluster, plan: Plan, outcome: Outcome, end: State) -> 
     allocations = {} if end.claims is None else new_allocations(State.initial(cluster), end)
     if plan.allocations != allocation_documents(allocations):
         yield "allocations do not match the steps"
-    if plan.scheduler == "optimal":
-        yield from role_errors(cluster, plan, outcome)
+    yield from role_errors(cluster, plan, outcome)
     if plan.limits != limits_of(cluster):
         yield "limits do not match the round's"
     if plan.fallbacks != fallbacks_of(cluster, outcome):

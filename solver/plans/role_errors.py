@@ -1,4 +1,4 @@
-"""Verify an optimal plan's bindings and nominations, without the code that derives them (`roles`).
+"""Verify a plan's bindings and nominations, without the code that derives them (`roles`).
 
 This module is internal.
 """
@@ -31,11 +31,13 @@ def role_errors(cluster: Cluster, plan: Plan, outcome: Outcome) -> Iterator[str]
     if plan.immediate_bindings:
         for error in (*binding_errors(cluster, plan, outcome), *_wait_errors(cluster, plan, outcome)):
             yield f"{mismatch}: {error}"
-    elif plan.stats.admissible:  # releases up to 0.6.0 nominated only the pods that need an eviction
+    elif (
+        plan.stats.admissible and plan.scheduler == "optimal"
+    ):  # releases up to 0.6.0 nominated only the pods that need an eviction
         derived = derive_nominations(cluster, State.initial(cluster), outcome.moves, outcome.allocations)
         if nominated != derived.nominations.keys():
             yield mismatch
-    if not plan.stats.admissible:
+    if not plan.stats.admissible or plan.scheduler != "optimal":
         return
     pods = cluster.pods
     victims: dict[str | None, list[str]] = {}

@@ -1,4 +1,4 @@
-"""Split an optimal plan's placements into bindings, which can be made now, and nominations.
+"""Split a plan's placements into bindings, which can be made now, and nominations.
 
 Applied alone and in order, with every victim still running, the bindings pass all filters and the rules of
 their groups. The other steps remain possible after them. Source: docs/model.md, "Bindings and nominations".
@@ -32,26 +32,27 @@ if TYPE_CHECKING:
 _MAX_AWAITED: Final = 5
 
 
-def with_roles(cluster: Cluster, outcome: Outcome) -> Outcome:
-    """Return an outcome with its nominations, what they wait for, and each victim's preemptor."""
+def with_roles(cluster: Cluster, outcome: Outcome, *, keeps_preemptors: bool = False) -> Outcome:
+    """Return an outcome with its nominations, what they wait for, and each victim's preemptor.
+
+    Greedy's plan `keeps_preemptors`, and so does an inadmissible one, whose victims may have no valid one.
+    """
     if outcome.waits_for is not None:
         return outcome
     if not outcome.victims:
         return replace(outcome, nominations={}, waits_for={})
-    return _Roles(cluster, outcome).outcome()
+    return _Roles(cluster, outcome, keeps_preemptors or not outcome.admissible).outcome()
 
 
 class _Roles:
     """Nominates pods until the remaining bindings are valid. A pod never becomes a binding again."""
 
-    def __init__(self, cluster: Cluster, outcome: Outcome) -> None:
-        self._cluster, self._outcome = cluster, outcome
+    def __init__(self, cluster: Cluster, outcome: Outcome, keeps_preemptors: bool) -> None:
+        self._cluster, self._outcome, self._keeps_preemptors = cluster, outcome, keeps_preemptors
         # The step at which each pod is bound or leaves.
         self._step = {move.pod: k for k, move in enumerate(outcome.moves) if isinstance(move, Bind | Leave)}
         # Nominated pod -> the pods that may hold it back. Equivalent pods share one list.
-        self._blockers: dict[int, list[int]] = (
-            {} if outcome.admissible else {i: [] for i in outcome.nominations}
-        )
+        self._blockers: dict[int, list[int]] = {i: [] for i in outcome.nominations if keeps_preemptors}
         self._rejected: set[int] = set()  # by a filter, for which only earlier steps matter
         self._relevant: dict[tuple[int, str], list[int]] = {}
         self._victims_on: dict[int, list[int]] = defaultdict(list)
@@ -84,7 +85,7 @@ class _Roles:
         )
 
     def _preemptors(self) -> dict[int, int | None]:
-        if not self._outcome.admissible:  # greedy's own, since a victim may have no valid one
+        if self._keeps_preemptors:
             return dict(self._outcome.victims)
         return preemptor_by_victim(self._cluster, self._outcome.moves, frozenset(self._blockers))
 

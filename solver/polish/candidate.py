@@ -54,14 +54,15 @@ class EditablePlan:
         value = evaluate_outcome(self.cluster, outcome, self.prefer, end=end)
         if not value.within_limits or value.costs > self.value.costs:
             return False
-        if value.costs == self.value.costs and self._n_broken_gangs(outcome) > self._n_broken_gangs(
+        if value.costs == self.value.costs and self.n_broken_gangs(outcome) > self.n_broken_gangs(
             self.outcome
         ):
             return False
         self.outcome, self.value, self.end = outcome, value, end
         return True
 
-    def _n_broken_gangs(self, outcome: Outcome) -> int:
+    def n_broken_gangs(self, outcome: Outcome) -> int:
+        """Count the running gangs that an outcome leaves below their `minCount`."""
         return len(broken_gangs(self.cluster, outcome.placed, outcome.victims))
 
 

@@ -6,7 +6,7 @@ model allows. No tier may get worse.
 
 from __future__ import annotations
 
-from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 import numpy as np
@@ -14,16 +14,15 @@ import numpy as np
 from ...encoders.terms import Goal, Terms
 from ...framework.planning.measures.running_gangs import broken_gangs, running_gangs
 from ..lns.subround import Subround
-from ..model.round_model import Completion, RoundModel
-from ..ordering.decoding import count_by_class
+from .tie_break import MAX_VARIABLES, break_tie
 
 if TYPE_CHECKING:
     from ...encoders.problem import Problem
     from ..deadline import Deadline
+    from ..model.round_model import RoundModel
     from ..options import SolveOptions
     from .candidate import EditablePlan
 
-_MAX_VARIABLES: Final = 3_000
 _BROKEN: Final = "brokenGangs"
 
 
@@ -42,18 +41,16 @@ def spare_running_gangs(
         victims = [i for i in broken[0].running if i in outcome.victims]
         nodes, is_whole = _nodes_around(plan, problem, {plan.cluster.pods[i].initial_node for i in victims})
         tried.update(group.index for group in (broken if is_whole else broken[:1]))
-        _solve_again(
-            plan,
-            Subround.around(problem, outcome, nodes, problem.classes if is_whole else ()),
-            options,
-            deadline,
+        subround = Subround.around(problem, outcome, nodes, problem.classes if is_whole else ())
+        break_tie(
+            plan, subround, partial(_broken_goal, plan, subround), plan.n_broken_gangs, options, deadline
         )
 
 
 def _nodes_around(plan: EditablePlan, problem: Problem, nodes: set[int]) -> tuple[set[int], bool]:
     """Add nodes to which the new pods of some nodes could go instead; also return whether these are all."""
     n_nodes = plan.cluster.n_nodes
-    if len(problem.victims) + sum(int(cls.mask.sum()) for cls in problem.classes) <= _MAX_VARIABLES:
+    if len(problem.victims) + sum(int(cls.mask.sum()) for cls in problem.classes) <= MAX_VARIABLES:
         return set(range(n_nodes)), True
     placed = plan.outcome.placed
     n_new = np.bincount(list(placed.values()), minlength=n_nodes)
@@ -64,39 +61,10 @@ def _nodes_around(plan: EditablePlan, problem: Problem, nodes: set[int]) -> tupl
     # Nodes that suit the most of these pods come first, and of those the ones that the plan changes least.
     for node in np.lexsort((n_new, -n_classes))[: np.count_nonzero(n_classes)].tolist():
         n_pods, n_victims = n_pods + int(n_new[node]), n_victims + len(problem.victims_on.get(node, ()))
-        if n_victims + n_pods * len(nodes) > _MAX_VARIABLES:
+        if n_victims + n_pods * len(nodes) > MAX_VARIABLES:
             break
         nodes.add(node)
     return nodes, False
-
-
-def _solve_again(plan: EditablePlan, subround: Subround, options: SolveOptions, deadline: Deadline) -> None:
-    model = RoundModel(subround.problem, replace(options, workers=1), deadline.enforcing())
-    names = list(model.goals)
-    model.goals[_BROKEN] = _broken_goal(plan, subround, model)
-    counts, evictions = count_by_class(subround.problem, subround.start)
-    values = {}
-    for name in names:  # one at a time, because their weighted sum may not fit in 64 bits
-        terms = model.goals[name].terms
-        is_auxiliary = not np.isin(
-            [v.index for v in terms.variables], model.variable_index.decision_variables
-        ).all()
-        if is_auxiliary or model.values is None:
-            completion = model.solve_auxiliaries(counts, evictions, [name], deadline.remaining)
-            if completion is not Completion.COMPLETE:
-                return
-        assert model.values is not None
-        values[name] = terms.constant + int(
-            model.values[[v.index for v in terms.variables]] @ np.array(terms.coefficients, dtype=np.int64)
-        )
-        if is_auxiliary:
-            model.require_at_least_as_good(values)
-    model.require_at_least_as_good(values)
-    solution = model.search([_BROKEN], deadline.remaining, lambda *_: None).solution
-    if solution is not None and (outcome := (attempt := subround.decode(solution)).outcome()) is not None:
-        before = broken_gangs(plan.cluster, plan.outcome.placed, plan.outcome.victims)
-        if len(broken_gangs(plan.cluster, outcome.placed, outcome.victims)) < len(before):
-            plan.adopt_unless_worse(outcome, attempt.end)
 
 
 def _broken_goal(plan: EditablePlan, subround: Subround, model: RoundModel) -> Goal:

@@ -13,7 +13,6 @@ from ...framework.rules.groups import groups
 from ...models.tiers import FALLBACK
 from ..arrays.decoding import assignment_of
 from ..deadline import Deadline
-from ..kernel.compiler import is_compiling
 from .relaxation_methods import ColumnGeneration, IntegerProgram, Patterns, Rounding
 from .relaxed_problem import RelaxedProblem
 from .scheduler import Method, search_lock_released
@@ -66,7 +65,7 @@ class LocalSearchMethod(Method):
             return tier < self._arrays.n_tiers and (
                 not self._arrays.has_constructed or local.can_change_tier(tier + 1)
             )
-        return tier < self._arrays.n_tiers and not self._arrays.is_unavailable and not is_compiling()
+        return tier < self._arrays.n_tiers and not self._arrays.is_unavailable
 
     def is_urgent(self, tier: int) -> bool:
         """Whether it has yet to start, or to search the first open tier now that this has dual values."""
@@ -88,8 +87,8 @@ class LocalSearchMethod(Method):
             if self.state.deadline.remaining < _FEW_SWEEPS * min_seconds:
                 budget = _SWEEPS_WITHOUT_GREEDY * min_seconds
         if not self._arrays.start() or (local := self._arrays.local) is None:
-            self._arrays.is_unavailable = not is_compiling()  # if no compiler runs, waiting will not help
-            return True  # a later turn may gain; `applies` says whether there is one
+            self._arrays.is_unavailable = True
+            return True  # after a `restart`, a later turn may gain
         # Starting the engines does not count.
         deadline = Deadline.after(max(min(budget, self.state.deadline.remaining), min_seconds))
         improved = False

@@ -39,6 +39,7 @@ from .scheduler import search_lock_released
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+    from types import ModuleType
 
     from ...encoders.problem import PodClass, Problem
     from ...framework.definitions.arrays import Bools
@@ -68,13 +69,14 @@ _TINY_ROUND: Final = 150
 _MAX_PINNED: Final = 0.1
 
 
-def new_local_search(problem: Problem, options: SolveOptions, deadline: Deadline) -> LocalSearch | None:
+def new_local_search(
+    problem: Problem, options: SolveOptions, deadline: Deadline, *, optional: bool = False
+) -> LocalSearch | None:
     """Return a local search, or None if the round has no array model or the kernel is not ready."""
-    kernel = load_kernel(search_kernel, deadline)
-    if kernel is None:
+    kernel = load_kernel(search_kernel, deadline, optional=optional)
+    if kernel is None or (model := array_model(problem)) is None:
         return None
-    model = array_model(problem)
-    return None if model is None else LocalSearch(for_local_search(model), kernel, options.seed)
+    return LocalSearch(for_local_search(model), kernel, options.seed)
 
 
 def new_relaxation(
@@ -141,16 +143,15 @@ class ArraySearch:
 
     Attributes
     ----------
-    kernel_missing : bool
-        Whether the compiled kernel was unavailable although there was time to load it. The plan then has a
-        note.
+    is_uncompilable : bool
+        Whether it got no kernel although there was time to load one.
     """
 
     def __init__(self, state: SearchState) -> None:
         self._state = state
         self.local: LocalSearch | None = None
         self.relaxation: NodeRelaxation | None = None
-        self.kernel_missing = False
+        self.is_uncompilable = False
         # Whether local search is not selected, or its kernel or the array model will never be there.
         self.is_unavailable = not state.options.uses(LOCAL_SEARCH)
         self.searched_tiers: set[int] = set()
@@ -208,18 +209,22 @@ class ArraySearch:
         state = self._state
         if self.local is None:
             has_time_to_load = state.deadline.remaining >= _LOADING_SECONDS
-            # A kernel that has loaded is cached, so `new_local_search` does not load it again.
-            self.kernel_missing = has_time_to_load and load_kernel(search_kernel, state.deadline) is None
-            if local := new_local_search(state.problem, state.options, state.deadline):
+            self.is_uncompilable = has_time_to_load and self._kernel(search_kernel) is None
+            if local := new_local_search(
+                state.problem, state.options, state.deadline, optional=not state.is_large
+            ):
                 self._attach(local)
         if self.local is not None:
             self._follow_incumbent()
         return self.local is not None
 
+    def _kernel(self, module: ModuleType) -> Kernel | None:
+        return load_kernel(module, self._state.deadline, optional=not self._state.is_large)
+
     def start_relaxation(self) -> NodeRelaxation | None:
         """Return the relaxation, if its kernel is ready."""
         state, local = self._state, self.local
-        if self.relaxation is None and local and (kernel := load_kernel(relaxation_kernel, state.deadline)):
+        if self.relaxation is None and local and (kernel := self._kernel(relaxation_kernel)):
             model = array_model(state.problem)  # that of local search may be stricter
             assert model is not None
             self.relaxation = NodeRelaxation(model, kernel, state.options.seed)

@@ -101,7 +101,7 @@ class LinearTiers(RelaxedProblem):
         base, costs = array_model(state.problem), linear_costs(state, tier)
         if tier not in self._models and base and costs:
             costs.require_cost(state.problem, state.incumbent.best, state.incumbent.valuation.costs[tier])
-            if kernel := load_kernel(relaxation_kernel, state.deadline):
+            if kernel := load_kernel(relaxation_kernel, state.deadline, optional=not state.is_large):
                 costed = CostedModel(base, costs, len(self._tiers_above(tier)))
                 self._models[tier] = costed, NodeRelaxation(costed.model, kernel, state.options.seed)
         return self.relaxation(tier)

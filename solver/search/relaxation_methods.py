@@ -16,7 +16,6 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Final
 
 from ..deadline import Deadline
-from ..kernel.compiler import is_compiling
 from ..plans.bound import Source
 from .scheduler import Method, search_lock_released
 
@@ -98,7 +97,7 @@ class ColumnGeneration(RelaxedMethod):
         """Whether the tier has a model, whose relaxation can be built now or has time for an iteration."""
         problem = self._problem
         if (relaxation := problem.relaxation(tier)) is None:
-            return not (self._unavailable or is_compiling()) and problem.has_model_for(tier)
+            return not self._unavailable and problem.has_model_for(tier)
         max_seconds = _ITERATION_SHARE * self.state.deadline.remaining
         return problem.has_model_for(tier) and (
             relaxation.iteration_seconds(problem.costs(tier)[:-1]) <= max_seconds
@@ -124,7 +123,7 @@ class ColumnGeneration(RelaxedMethod):
         problem = self._problem
         budget = deadline.remaining  # building the relaxation does not count against the turn
         if (relaxation := problem.start_relaxation(tier)) is None:
-            self._unavailable = not is_compiling()
+            self._unavailable = True
             return True  # `applies` decides whether to try again
         *given, cost = problem.costs(tier)
         deadline = min(Deadline.after(budget), self.state.deadline)

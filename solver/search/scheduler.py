@@ -20,7 +20,6 @@ from typing import TYPE_CHECKING, ClassVar, Final, NamedTuple
 
 from ..deadline import Deadline, OutOfTime, expiring_when, monotonic, uninterrupted
 from ..failures import containing_errors
-from ..kernel.compiler import is_compiling
 from ..turns import MIN_TURNS, Account, Focus, success_rate
 from .fair_lock import FairLock
 
@@ -209,7 +208,7 @@ class _Scheduler:
             raise self._errors[0]
 
     def _take_turns(self, *, is_main: bool) -> None:
-        """Take turns until the end. A thread without a turn waits, as a turn or a kernel may add work."""
+        """Take turns until the end. A thread without a turn waits, as another turn may add work."""
         state = self._state
         try:
             self.lock.acquire()
@@ -221,7 +220,6 @@ class _Scheduler:
                 if self._baseline is not None:
                     with uninterrupted():
                         self._baseline.poll()
-                awaits_kernel = state.is_large and is_compiling()
                 if is_last and self._is_core_lent:
                     self.lock.wait(_SHORTEST_TURN)
                 elif turn := self._next_turn(is_main=is_main):
@@ -229,7 +227,7 @@ class _Scheduler:
                     # A lower tier may get worse while a higher one improves, so only the highest is shown.
                     state.report_best(state.names[min(self._open_tiers, default=turn.tier)])
                     self.lock.give_way()
-                elif is_main and not (self._open_tiers and (self._running or awaits_kernel)):
+                elif is_main and not (self._open_tiers and self._running):
                     return
                 else:
                     self.lock.wait(_SHORTEST_TURN)

@@ -16,7 +16,7 @@ from ...models.checkpoints import checking
 from ...models.progress import ProgressListener, ignore_progress
 from ..deadline import NEVER, Deadline, OutOfTime, monotonic, peek_clock, uninterrupted
 from ..failures import containing_errors, report
-from ..kernel.compiler import is_compiling
+from ..kernel.compiler import NOT_COMPILABLE
 from ..plans.bound import Source
 from ..plans.trivial_bounds import counted_bounds
 from ..record import Record
@@ -51,11 +51,6 @@ _MIN_GRACE: Final = 0.5
 # Each horizon of the search is this multiple of the one before. The first leaves at least some sweeps.
 _HORIZON_RATIO: Final = 4
 _MIN_HORIZON_SWEEPS: Final = 16
-
-NOT_COMPILED: Final = (
-    "the compiled search was not available, so the plan and its bounds may be weak; "
-    "run `kubestow --compile`, which returns when it is ready, and solve again"
-)
 
 
 @dataclass
@@ -255,7 +250,7 @@ class RoundSearch:
 
     def _finish(self) -> None:
         """Decode the last candidate, check the last bounds, and report every tier."""
-        state, local = self.state, self._arrays.local
+        state = self.state
         with containing_errors():
             state.commit_candidate()
             self._arrays.record_bounds(state.costs)
@@ -263,9 +258,8 @@ class RoundSearch:
             self._check_bounds(is_last=True)
         except KeyboardInterrupt:
             state.interrupted = True
-        lacks_kernel = local is None and (self._arrays.kernel_missing or is_compiling())
-        if lacks_kernel and state.is_large and any(state.gaps()):
-            report([NOT_COMPILED])
+        if state.is_large and any(state.gaps()) and self._arrays.is_uncompilable:
+            report([NOT_COMPILABLE])
         for name in custom_tiers(self.problem.cluster):
             has_bound = reported_bound(name, state.bound(name)) is not None
             if state.is_encoded(name) and not (state.has_model or has_bound):

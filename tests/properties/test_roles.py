@@ -1,4 +1,4 @@
-"""An optimal plan's bindings can be made now, and every other placement says what it waits for."""
+"""A plan's bindings can be made now, and every other placement says what it waits for."""
 
 from dataclasses import replace
 
@@ -7,10 +7,10 @@ from support.applicable import require, retry_until_applicable
 from support.assertions.plans import OPTIONS, VERY_SHORT
 from support.builders.core import cluster, group, node, pod
 from support.generators.families import TINY, cluster_or_skip
-from support.generators.groups import tiny_groups
+from support.generators.groups import small_groups, tiny_groups
 from support.generators.rights import tiny_full_cards, tiny_full_racks
 from support.generators.rounds import small
-from support.generators.variants import held, terminating
+from support.generators.variants import group_preemption, held, terminating
 from support.sweeps import seeds
 
 from kubestow.framework.build import build_cluster
@@ -21,7 +21,7 @@ from kubestow.framework.state.state import State
 from kubestow.models.plan import Binding, Stats
 from kubestow.planners.apply.requests import requests_of
 from kubestow.planners.check.plans import check_plan
-from kubestow.solver.api import solve, solve_round
+from kubestow.solver.api import solve, solve_greedy_round, solve_round
 from kubestow.solver.ordering.deferring import apply_with_retries
 from kubestow.solver.plans.apply import apply_move, deallocate, fits
 from kubestow.solver.plans.document import build_plan
@@ -61,6 +61,19 @@ def test_bindings_are_valid_alone_and_leave_the_other_steps_valid(generator, see
     assert not apply_with_retries(indexed, reordered, outcome.allocations).rejected
     assert all(each.victims or each.waits_for for each in plan.nominations)
     check_no_gang_is_bound_in_part_during_an_eviction(indexed, plan)
+
+
+@pytest.mark.parametrize("seed", seeds(few=10, full=120))
+@pytest.mark.parametrize("generator", [small, *map(group_preemption, (tiny_groups, small_groups))])
+@retry_until_applicable
+def test_greedys_bindings_are_valid_alone(generator, seed):
+    solved = solve_greedy_round(generator(seed))
+    indexed, plan = solved.cluster, solved.plan
+    require(plan.evictions)
+    bindings = {indexed.pod_index[each.pod]: indexed.node_index[each.node] for each in plan.bindings}
+    assert not broken_groups(indexed, bindings, ())
+    assert not apply_with_retries(indexed, map(Bind, bindings, bindings.values()), {}).rejected
+    assert all(each.victims or each.waits_for for each in plan.nominations)
 
 
 def check_no_gang_is_bound_in_part_during_an_eviction(indexed, plan):

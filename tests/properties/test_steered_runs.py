@@ -1,5 +1,6 @@
 """Under kube-scheduler's rights, a plan is a steered run, and no steered run beats a bound."""
 
+from collections import defaultdict
 from dataclasses import replace
 
 import pytest
@@ -8,13 +9,20 @@ from support.builders.core import cluster, group, node, pod
 from support.generators.device_shares import gpu_node, pod_with_share, round_of, running_share
 from support.generators.devices import tiny_devices, tiny_mixed
 from support.generators.eviction_limits import tiny_limits
-from support.generators.groups import tiny_groups
+from support.generators.groups import small_groups, tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.packing import tiny_packing
 from support.generators.quotas import tiny_quotas
 from support.generators.rights import tiny_full_cards, tiny_full_racks
 from support.generators.rounds import small, tiny
-from support.generators.variants import group_preemption, held, on_1_34, preempting, terminating
+from support.generators.variants import (
+    group_preemption,
+    held,
+    on_1_34,
+    preempting,
+    terminating,
+    without_default_limits,
+)
 from support.generators.volumes import tiny_volumes
 from support.generators.whole_groups import tiny_wholes, tiny_wholes_in_trees
 from support.oracle.rights import steered_runs
@@ -23,15 +31,16 @@ from support.sweeps import seeds
 
 import kubestow as ks
 from kubestow.framework.build import build_cluster
+from kubestow.framework.planning.rights.obstacles import may_preempt_under_rights
 from kubestow.framework.state.state import State
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.plan import Plan
 from kubestow.planners.check.plans import check_plan
-from kubestow.planners.comparison import greedy_variants
 from kubestow.planners.comparison.compare import compare
-from kubestow.planners.comparison.greedy_variants import _variants
+from kubestow.solver import greedy_variants
 from kubestow.solver.api import solve, solve_round
+from kubestow.solver.greedy_variants import _variants, varied
 from kubestow.solver.plans.apply import new_allocations
 from kubestow.solver.plans.greedy_baseline import GreedyResult, greedy_outcome
 from kubestow.solver.plans.objective import evaluate_outcome
@@ -76,11 +85,11 @@ def test_greedy_beats_no_bound_in_any_order_or_strategy(generator, seed):
     solved = solve_round(held(generator)(seed), replace(OPTIONS, work_limit=0.3))
     own = solved.plan.vector()
     scorings = [
-        changed for variant, changed in _variants(solved.cluster, seed) if variant.change == "scoring"
+        varied(solved.cluster, each) for each in _variants(solved.cluster, seed) if each.change == "scoring"
     ]
     for scored in (solved.cluster, *scorings):
-        for _, changed in _variants(scored, seed):
-            outcome, value = greedy_outcome(changed)
+        for variant in _variants(scored, seed):
+            outcome, value = greedy_outcome(varied(scored, variant))
             for k, tier in enumerate(solved.plan.tiers):
                 bound = -tier.bound if tier.sense == "max" else tier.bound
                 assert value.costs[k] >= bound or value.costs[:k] != own[:k] or not outcome.admissible
@@ -92,6 +101,7 @@ def test_greedy_beats_no_bound_in_any_order_or_strategy(generator, seed):
 def test_bound_admits_a_victim_on_a_node_that_seems_to_need_none(name, release, n_pods):
     folder = ROOT / "tests/data/rights"
     snapshot = replace(ks.load(folder / f"{name}.yaml", kube_version=release).snapshot, limits=HELD)
+    snapshot = without_default_limits(snapshot)
     assert solve(snapshot, replace(OPTIONS, work_limit=1)).tiers[0].bound == n_pods
     stored = Plan.model_validate_json((folder / f"{name}-0.6.0.json").read_text())
     assert stored.tiers[0].bound < n_pods
@@ -150,15 +160,35 @@ def test_gang_that_has_started_in_a_run_preempts_no_further():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seed", seeds(few=3, full=30))
-def test_plan_is_no_worse_than_a_variant_of_greedy_however_short_the_search(seed, monkeypatch):
-    monkeypatch.setattr(greedy_variants, "_SHARE", 1e6)  # so that all of them run
-    snapshot = replace(small(seed), limits=HELD)
-    comparison = compare(snapshot, replace(OPTIONS, work_limit=0.3), with_variants=True)
+@pytest.mark.parametrize("seed", seeds(few=8, full=60))
+@pytest.mark.parametrize("generator", [small, group_preemption(small_groups)])
+def test_plan_is_no_worse_than_any_run_of_greedy_within_the_limits(generator, seed, monkeypatch):
+    monkeypatch.setattr(greedy_variants, "_SHARES", defaultdict(lambda: 1e6))  # so that all of them run
+    snapshot = replace(generator(seed), limits=HELD)
+    plan = solve(snapshot, replace(OPTIONS, work_limit=0.3))
     indexed = build_cluster(snapshot)
-    outcomes = [greedy_outcome(changed)[0] for _, changed in _variants(indexed, OPTIONS.seed)]
-    costs = [evaluate_outcome(indexed, outcome).costs for outcome in outcomes if outcome.admissible]
-    assert tuple(comparison.optimal.vector()) <= min(costs)
+    outcomes = [greedy_outcome(indexed)[0]]
+    if may_preempt_under_rights(indexed):
+        outcomes += [greedy_outcome(varied(indexed, each))[0] for each in _variants(indexed, OPTIONS.seed)]
+    values = [evaluate_outcome(indexed, outcome) for outcome in outcomes]
+    assert plan.vector() <= min(value.costs for value in values if not value.excess)
+    assert all(finding.holds is not False for finding in check_plan(snapshot, plan))
+
+
+ELASTIC_GANG = cluster(
+    *(node(f"n{k}", cpu="1") for k in range(4)),
+    *(pod(f"old-{k}").req(cpu="1").on(f"n{k}") for k in range(4)),
+    group("train", gang=2, priority=10),
+    pod("member").req(cpu="1").priority(10).member("train").times(4),
+    release="1.36",
+)
+
+
+def test_plan_that_is_no_better_than_greedys_relies_on_no_right():
+    comparison = compare(ELASTIC_GANG, replace(OPTIONS, work_limit=2))
+    assert len(comparison.greedy.evictions) == 4
+    assert comparison.first_difference is None
+    assert not comparison.optimal.extra_rights
 
 
 def test_run_places_a_gang_that_preempts_as_one_although_its_driver_fits_already():
@@ -185,7 +215,7 @@ def test_pod_that_an_affinity_needs_stays_in_the_zone_of_its_guide():
     assert (run.placed, run.victims) == (dict.fromkeys(indexed.pending, small), set())
 
 
-def test_best_variant_is_kept_as_a_guide_although_it_is_inadmissible(monkeypatch):
+def test_best_variant_is_kept_although_it_is_inadmissible(monkeypatch):
     def inadmissible_outcome(*arguments):
         outcome, value = greedy_outcome(*arguments)
         return replace(outcome, admissible=False), value
@@ -195,5 +225,5 @@ def test_best_variant_is_kept_as_a_guide_although_it_is_inadmissible(monkeypatch
     indexed = build_cluster(cluster(node("a", cpu="2"), node("b", cpu="2"), *pods))
     greedy = GreedyResult(*greedy_outcome(indexed), 0.0)
     result = greedy_variants.run_variants(replace(OPTIONS, work_limit=100), indexed, greedy)
-    assert (len(greedy.outcome.placed), len(result.inadmissible_variant.placed)) == (2, 3)
+    assert (len(greedy.outcome.placed), len(result.better_run.outcome.placed)) == (2, 3)
     assert result.best_variant is None

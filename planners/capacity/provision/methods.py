@@ -234,8 +234,9 @@ class PurchaseLocalSearch(_PurchaseMethod):
         budget = deadline.remaining  # loading the kernel does not count against the turn
         assert local is not None
         state.announce_search("local search")
-        if self._has_run or state.supply.n_pods > _FEW_PODS:
-            local.kernel = load_kernel(search_kernel, state.deadline) or local.kernel
+        is_small = state.supply.n_pods <= _FEW_PODS
+        if self._has_run or not is_small:
+            local.kernel = load_kernel(search_kernel, state.deadline, optional=is_small) or local.kernel
         self._has_run = True
         costs_before = local.costs
         end = NEVER if state.late_greedy is None else state.deadline

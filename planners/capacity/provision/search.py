@@ -409,7 +409,8 @@ def _place_with_supporters(state: PurchaseState) -> None:
     supply, cluster = state.supply, state.problem.cluster
     unplaced = supply.unplaced_by_class(state.packing())
     if any(unplaced[cls.index] and required_affinity(cluster, cls.pod) for cls in state.problem.classes):
-        # Use the compiled local search. `load_kernel` returns None if it is not compiled in time.
-        local.kernel = load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS)) or local.kernel
+        local.kernel = (
+            load_kernel(search_kernel, Deadline.after(_EXTRA_SECONDS), optional=True) or local.kernel
+        )
         local.start_from(state.packing(), Deadline.after(_EXTRA_SECONDS))
         state.commit_candidate()

@@ -134,9 +134,10 @@ class LocalMoves(Method):
     def _prepared_search(self) -> MoveLocalSearch:
         """Return the search, with the first placement built or a better plan loaded."""
         state = self.state
-        is_small_start = self._search is None and self._n_pods <= _FEW_PODS
-        # `load_kernel` returns None while the kernel is still being compiled.
-        compiled = None if is_small_start else load_kernel(search_kernel, state.deadline)
+        is_small = self._n_pods <= _FEW_PODS
+        compiled = None
+        if self._search is not None or not is_small:
+            compiled = load_kernel(search_kernel, state.deadline, optional=is_small)
         if self._search is None:
             kernel = search_kernel.run_task if compiled is None else compiled  # the former is interpreted
             self._search = MoveLocalSearch(state.problem, state.relaxation, kernel, state.options.seed)

@@ -4,9 +4,9 @@ import io
 import os
 import subprocess
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from functools import cache
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -20,12 +20,11 @@ from support.runners.search_params import only_methods, set_search_parameters
 from kubestow.framework.loops.active import INTERPRETED
 from kubestow.reports.terminal.progress import ProgressReport
 from kubestow.solver.api import solve
-from kubestow.solver.deadline import NEVER
+from kubestow.solver.deadline import use_clock
 from kubestow.solver.kernel import compiler, relaxation, search
 from kubestow.solver.search import array_search
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import RelaxedMethod
-from kubestow.solver.search.tier_search import NOT_COMPILED
 
 CROWDED = cluster(
     [node(name, cpu="3") for name in "ab"], *(pod(f"p{cpu}").req(cpu=cpu).times(3) for cpu in "12")
@@ -131,16 +130,36 @@ def test_disabled_jit_means_no_kernel():
     assert not loads({"NUMBA_DISABLE_JIT": "1"}, compiling=True)
 
 
-@pytest.mark.parametrize("optional", [False, True])
-def test_only_a_kernel_that_is_needed_starts_the_compiler(optional, monkeypatch):
-    started = []
+@pytest.fixture
+def compilations(monkeypatch):
+    """Empty the cache, and let compiling take a minute; return the progress line at each compilation."""
+    ensure_compiled(search)
+    ensure_compiled(relaxation)
+    kernels, lines, now = dict(compiler._loaded), [], [0.0]  # noqa: SLF001
+
+    def compile_all():
+        now[0] += 60
+        lines.append(str(ProgressReport(io.StringIO())._line(0)))  # noqa: SLF001
+        compiler._loaded.update(kernels)  # noqa: SLF001
+
     monkeypatch.setattr(compiler, "_loaded", {})
-    monkeypatch.setattr(compiler, "_load", lambda module, compiling: None)
-    monkeypatch.setattr(compiler, "_can_write_cache", lambda module: True)
-    monkeypatch.setattr(compiler, "is_compiling", lambda: False)
-    monkeypatch.setattr(compiler, "start_compiler", lambda: started.append(True))
-    assert compiler.load_kernel(relaxation, NEVER, optional=optional) is None
-    assert started == ([] if optional else [True])
+    monkeypatch.setattr(compiler, "_load", lambda module, compiling: compiler._loaded.get(module.__name__))  # noqa: SLF001
+    monkeypatch.setattr(compiler, "compile_all", compile_all)
+    with use_clock(lambda: now[0] + time.monotonic()):
+        yield lines
+
+
+def test_small_round_does_not_wait_for_the_compiler(compilations):
+    assert solve(CROWDED, OPTIONS).status == "OPTIMAL"
+    assert not compilations
+
+
+@pytest.mark.usefixtures("_array_methods_only")
+def test_large_round_waits_for_the_compiler_outside_its_time_limit(compilations):
+    plan = solve(CROWDED, replace(OPTIONS, time_limit=50))
+    [line] = compilations
+    assert "compiling the search" in line
+    assert (plan.status, plan.notes) == ("OPTIMAL", ())
 
 
 def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):
@@ -167,10 +186,10 @@ def test_a_compiler_holds_the_lock_of_its_cache(monkeypatch):
 
 @pytest.mark.usefixtures("_array_methods_only")
 def test_a_run_without_the_compiled_search_says_so(monkeypatch):
-    monkeypatch.setattr(array_search, "load_kernel", lambda module, deadline: None)
+    monkeypatch.setattr(array_search, "load_kernel", lambda *_, **__: None)
     plan = solve(CROWDED, OPTIONS)
     assert plan.stats.verified
-    assert plan.notes == (NOT_COMPILED,)
+    assert plan.notes == (compiler.NOT_COMPILABLE,)
 
 
 @pytest.mark.usefixtures("_array_methods_only")
@@ -181,14 +200,6 @@ def test_compile_note_is_absent_if_kernel_is_skipped_otherwise(cause, monkeypatc
         monkeypatch.setattr("kubestow.solver.arrays.round_model._MAX_AMOUNT", 0)
     plan = solve(CROWDED, replace(OPTIONS, work_limit=0.2 if cause == "no time to load it" else 5))
     assert (plan.status, plan.notes) == ("FEASIBLE", ())
-
-
-def test_the_progress_line_says_when_the_search_is_being_compiled(monkeypatch):
-    process, report = Mock(poll=Mock(side_effect=[None, 0])), ProgressReport(io.StringIO())
-    monkeypatch.setattr(compiler.subprocess, "Popen", lambda *_, **__: process)
-    monkeypatch.setattr(compiler, "start_compiler", cache(compiler.start_compiler.__wrapped__))
-    compiler.start_compiler()
-    assert ["compiling the search" in str(report._line(0)) for _ in range(2)] == [True, False]  # noqa: SLF001
 
 
 def test_guard_ignores_a_compilation_in_another_thread():

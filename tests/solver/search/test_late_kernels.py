@@ -15,7 +15,7 @@ def test_the_next_horizon_loads_it(monkeypatch, late):
     load, deadlines = array_search.load_kernel, []
 
     def load_late(module, deadline, **options):
-        if module is late and not options:
+        if module is late:
             deadlines.append(deadline.at)
         return None if module is late and deadline.at <= 1 else load(module, deadline, **options)
 

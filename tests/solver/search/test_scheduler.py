@@ -12,7 +12,6 @@ from kubestow.framework.build import build_cluster
 from kubestow.solver.deadline import OutOfTime, use_clock
 from kubestow.solver.failures import STRICT_ENV_VAR, collecting_errors
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.search import scheduler
 from kubestow.solver.search.params import SearchParams
 from kubestow.solver.search.scheduler import Method, schedule
 from kubestow.solver.search.state import SearchState
@@ -282,18 +281,6 @@ def test_a_method_that_keeps_stalling_gives_way_to_one_with_a_far_smaller_weight
         stalled.record(seconds=0.0, gained=False)
     stalled.budget_multiplier = 1.0
     assert stalled.debt(first_budget=1.0, weight=4.0) > fresh.debt(first_budget=4.0, weight=0.5)
-
-
-def test_a_large_round_waits_for_the_compiler_if_no_other_method_applies(monkeypatch):
-    polls = []
-    monkeypatch.setattr(scheduler, "is_compiling", lambda: polls.append(None) or len(polls) < 2)
-    monkeypatch.setattr(FakeSearch, "is_large", True)
-
-    class Compiled(Idle):
-        def applies(self, tier):
-            return len(polls) >= 2
-
-    assert FakeSearch(5, 0, 0).run(Compiled).seconds()["idle"] == pytest.approx(LIMIT)
 
 
 def test_time_that_runs_out_between_turns_ends_the_search():
