@@ -10,6 +10,8 @@ A quota that is already exceeded in the input forces no eviction: either its row
 its usage. The filter may reject more than that, so the replay decides. For any other quota, checking the
 final state is enough: placements only add usage, and victims may be evicted first.
 
+`reclaim_rows` adds the limits on evictions from other queues.
+
 Source: docs/quotas.md; kueue pkg/cache/scheduler/resource_node.go.
 
 A `QuotaNode` is a node of the quota tree, not of the cluster. Its `placed` and `released` list the pod
@@ -28,6 +30,7 @@ from ..framework.index.quota_charges import charges_by_nodes, charges_on, is_cha
 from .family import Family, Tie
 from .linear import add_at_most
 from .quota_rows import binding_quotas
+from .reclaim_rows import add_reclaim_rows, binding_reclaim_limits
 from .terms import Terms
 
 if TYPE_CHECKING:
@@ -48,12 +51,13 @@ _DIGIT: Final = 2**15
 
 
 def applies(problem: Problem) -> bool:
-    """Whether the pending pods could exceed a quota."""
-    return bool(binding_quotas(problem))
+    """Whether the pending pods could exceed a quota, or reclaim more than a queue borrows."""
+    return bool(binding_quotas(problem) or binding_reclaim_limits(problem))
 
 
 def encode(ctx: Context) -> None:
-    """Add a row for each quota that the pending pods could exceed."""
+    """Add a row for each quota that the pending pods could exceed, and the limits on reclaiming."""
+    add_reclaim_rows(ctx)
     for node in binding_quotas(ctx.problem):
         limit = node.quota.limit or 0
         if node.usage <= limit:
@@ -150,7 +154,9 @@ def _without_victims(problem: Problem) -> QuotaUsage:
 
 
 def couplings(problem: Problem) -> Iterator[Tie]:
-    """Couple the classes and victims below each quota that could be exceeded."""
+    """Couple the classes and victims below each quota that could be exceeded, or that is reclaimed."""
+    for _, classes in binding_reclaim_limits(problem):
+        yield Tie((), [each.victim for each in classes])
     for node in binding_quotas(problem):
         below = list(node.subtree())
         yield Tie(

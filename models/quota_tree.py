@@ -9,6 +9,7 @@ Amounts are in milli-CPU, bytes and integer counts, unless a quota has a `scale`
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from copy import copy
 from dataclasses import dataclass
 from fractions import Fraction
@@ -17,7 +18,7 @@ from typing import TYPE_CHECKING
 from .kubernetes.quantity import format_quantity
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -87,6 +88,52 @@ class QuotaUsage:
         while name in self.quotas:
             yield name
             name = self.quotas[name].parent
+
+    def root(self, name: str) -> str:
+        """Return the root of a quota's tree; an unknown quota is its own root."""
+        return [name, *self.path(name)][-1]
+
+    def owners(self, name: str) -> list[str]:
+        """Return the owners of a quota and of its ancestors."""
+        return [self.quotas[step].owner for step in self.path(name)]
+
+    def counterparts(self, owner: str, names: Iterable[str]) -> list[str]:
+        """Return an owner's quotas with the same resource and flavor as some others."""
+        others = (self.quotas[name] for name in names if name in self.quotas)
+        own = (quota_name(owner, quota.resource, quota.flavor) for quota in others)
+        return [name for name in own if name in self.quotas]
+
+    def borrowed(self, name: str) -> int:
+        """Return a quota's usage above its nominal amount; negative if some of that is unused."""
+        return self.usage[name] - self.quotas[name].nominal
+
+    def is_borrowed(self, name: str) -> bool:
+        """Whether a quota's usage is above its nominal amount."""
+        return self.borrowed(name) > 0
+
+    def without(self, jobs: Iterable[Mapping[str, int]]) -> QuotaUsage:
+        """Return the usage after some jobs have released their amounts."""
+        remaining = self.copy()
+        for job in jobs:
+            remaining.charge(job.items(), -1)
+        return remaining
+
+    def n_reclaimable(self, names: Sequence[str], jobs: Sequence[Mapping[str, int]]) -> int:
+        """Return how many of the first jobs can leave, in some order, while one of some quotas is borrowed.
+
+        Only the usage before the last of them leaves must be above nominal.
+        """
+
+        def is_too_many(count: int) -> bool:
+            remaining = self.without(jobs[:count])
+            for last in jobs[:count]:
+                remaining.charge(last.items())
+                if any(map(remaining.is_borrowed, names)):
+                    return False
+                remaining.charge(last.items(), -1)
+            return True
+
+        return bisect_left(range(1, len(jobs) + 1), True, key=is_too_many)
 
     def charge(self, amounts: Iterable[tuple[str, int]], times: int = 1) -> None:
         """Add amounts; a negative `times` releases them."""

@@ -15,7 +15,9 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import replace
+from functools import cache
 from itertools import combinations, islice, product
+from math import prod
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.ecosystem.queue_tables import KUEUE
@@ -227,9 +229,11 @@ class KueueAdmission:
 
     def finish(self) -> None:
         """Add the quotas, charges and preemption rights."""
+        flavors_of = cache(lambda node: self._flavors.names_on(self._nodes.get(node, {})))
         for entry in self._admitted:
             for item in entry.sets:
                 self._reserve(entry, item)
+            entry.job.node_flavors.update(*(flavors_of(pod.spec.node_name) for pod in entry.job.running))
             self._usage.charge(entry.job.usage.items())
         self._pending.sort(key=lambda entry: (-entry.job.priority, entry.job.created))
         self._charge_pending()
@@ -340,6 +344,13 @@ class KueueAdmission:
                     ]
                 )
             self._translation.set_queueing(item.pods, charges=tuple(charges))
+        policy = entry.queue.spec.preemption
+        may_preempt = (policy.within_cluster_queue, policy.reclaim_within_cohort) != ("Never", "Never")
+        if may_preempt and prod(map(len, demands)) > _MAX_FLAVOR_COMBINATIONS:
+            text = (
+                f"approximated: Kueue's victims are sought for {_MAX_FLAVOR_COMBINATIONS} choices of flavors"
+            )
+            self._translation.caveat(text, job.pods)
         combined = islice(product(*demands), _MAX_FLAVOR_COMBINATIONS)
         job.alternative_requests = [total for parts in combined if (total := sum(parts, Counter[str]()))]
 
@@ -450,10 +461,13 @@ class KueueAdmission:
             equivalent.setdefault(key, []).append(entry)
         preemption_rules = []
         reclaiming: dict[str, list[KueueJob]] = {}
+        contested: dict[KueueJob, set[str]] = {}
         for entries in equivalent.values():
             jobs = [entry.job for entry in entries]
             victims = candidates.of(jobs[0], entries[0].queue.spec.preemption)
             preemption_rules.append((jobs, [victim for victim in victims if victim.running]))
+            for victim, roots in victims.items():
+                contested.setdefault(victim, set()).update(roots)
             if victims:
                 for entry in entries:
                     self._warn_early_preemption(entry)
@@ -463,6 +477,8 @@ class KueueAdmission:
             if any(victim.queue != jobs[0].queue for victim in victims):
                 reclaiming.setdefault(jobs[0].queue, []).extend(jobs)
         self._warn_joint_reclaiming(reclaiming)
+        for victim, roots in contested.items():
+            self._translation.set_queueing(victim.running, contested=tuple(sorted(roots)))
         later = LaterVictims(candidates, {job for _, victims in preemption_rules for job in victims})
         unmodelled = [
             (jobs, self._unmodelled_victims(entries, later, victims))
@@ -479,7 +495,8 @@ class KueueAdmission:
         possible = later.by_policy(job, policy) if shares_fairly else later.of(job, policy)
         known = set(modelled)
         victims = [victim for victim in possible if victim.running and victim not in known]
-        cause = "" if not victims else _FAIR_SHARING if shares_fairly else _LATER_RECLAIMING
+        takes_more = victims or later.exceed_borrowing(job, [each for each in possible if each.running])
+        cause = "" if not takes_more else _FAIR_SHARING if shares_fairly else _LATER_RECLAIMING
         # In a deeper tree, a queue that borrows from its own cohort may still reclaim from others.
         within_nominal = (
             policy.borrow_within_cohort.policy == "Never" and len(self._tree.path(job.queue)) <= 2

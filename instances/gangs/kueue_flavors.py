@@ -127,6 +127,12 @@ class Flavors:
                     break
         return flavor_by_resource
 
+    def names_on(self, labels: Mapping[str, str]) -> list[str]:
+        """Return the names of all flavors that a node belongs to."""
+        return [
+            name for name, item in self._flavors.items() if item.spec.node_labels.items() <= labels.items()
+        ]
+
     def _offered(self, queue: ClusterQueue) -> list[FlavorChoice]:
         """Return the flavors of each resource group of a queue."""
         choices = []

@@ -4,9 +4,9 @@ Quotas form trees (`models.quota_tree`): the leaves belong to queues, and the in
 are groups of queues. A quota is identified by its name, and its `owner` is the queue or cohort. Usage above
 the *nominal* quota is *borrowed*. A *request* maps quota names to amounts.
 
-Victims in the Workload's own queue depend only on the queue's policy. In other queues, Kueue takes candidates
-in a fixed order until their queue no longer borrows. Only those are returned, so that every subset of them is
-a legal set of victims. Kueue judges borrowing again after each admission; see `LaterVictims`.
+Every Workload that the queue's policies allow is returned, not only those that Kueue tries first. The solver
+keeps other queues from losing more than they borrow (`framework.rules.reclaiming`). Kueue judges borrowing
+again after each admission; see `LaterVictims`.
 
 Source: kueue pkg/scheduler/preemption/classical.
 """
@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING
 from .queued_jobs import QueuedJob
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Sequence
+    from collections.abc import Collection, Iterator, Sequence
     from datetime import datetime
 
     from ...models.kubernetes.kueue_queues import QueuePreemption
@@ -41,12 +41,15 @@ class KueueJob(QueuedJob):
         If it is pending, its total request for each choice of flavors (kinds of node) and pod count.
     uses_topology : bool
         Whether topology-aware scheduling applies, in which Kueue also checks the capacity of nodes.
+    node_flavors : set of str
+        If it is admitted, the flavors to which its nodes belong.
     """
 
     created: datetime
     reserved_at: datetime
     alternative_requests: list[Counter[str]] = field(default_factory=list)
     uses_topology: bool = False
+    node_flavors: set[str] = field(default_factory=set)
 
     @cached_property
     def largest_request(self) -> Counter[str]:
@@ -70,100 +73,77 @@ class PreemptionCandidates:
         # Kueue preempts the lowest priority first, and then the most recently admitted.
         in_victim_order = sorted(admitted, key=lambda job: (job.priority, -job.reserved_at.timestamp()))
         self._order = {job: rank for rank, job in enumerate(in_victim_order)}
+        self._on_flavor: dict[str, list[KueueJob]] = {}
         for job in admitted:
             for name in job.usage:
-                self._users.setdefault(self.root(name), []).append(job)
+                self._users.setdefault(usage.root(name), []).append(job)
+            for flavor in job.node_flavors:
+                self._on_flavor.setdefault(flavor, []).append(job)
 
-    def root(self, name: str) -> str:
-        """Return the root of a quota's tree; an unknown quota is its own root."""
-        return [name, *self.usage.path(name)][-1]
-
-    def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
-        """Return the possible victims of a pending Workload."""
-        victims = (
-            victim
-            for request in job.alternative_requests
-            for victim in self._victims_for_request(job, policy, request)
-        )
-        return list(dict.fromkeys(victims))
+    def of(self, job: KueueJob, policy: QueuePreemption) -> dict[KueueJob, set[str]]:
+        """Return a pending Workload's possible victims, with the contested roots of those in other queues."""
+        victims: dict[KueueJob, set[str]] = {}
+        if policy.reclaim_within_cohort == policy.within_cluster_queue == "Never":
+            return victims
+        for request in job.alternative_requests:
+            for victim, roots in self._victims_for_request(job, policy, request):
+                victims.setdefault(victim, set()).update(roots)
+        return victims
 
     def _victims_for_request(
         self, job: KueueJob, policy: QueuePreemption, request: Counter[str]
-    ) -> list[KueueJob]:
-        """Return the possible victims if the Workload makes one of its alternative requests."""
-        if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
-            return []
-        candidates = self.users(self.contested_roots(job, request, at_peak=True))
-        same_queue = [
-            victim
-            for victim in candidates
-            if victim.queue == job.queue and _allows(policy.within_cluster_queue, job, victim)
-        ]
-        reclaimable = [
-            victim
-            for victim in candidates
-            if victim.queue != job.queue and _allows(policy.reclaim_within_cohort, job, victim)
-        ]
-        within_nominal = self._fits_nominal_without(same_queue, request)
-        other_queues = self._borrowing_victims(
-            job, policy, request, reclaimable, within_nominal=within_nominal
-        )
-        return [*same_queue, *other_queues]
+    ) -> Iterator[tuple[KueueJob, set[str]]]:
+        """Yield the possible victims if the Workload makes one of its alternative requests.
 
-    def users(self, roots: Collection[str]) -> list[KueueJob]:
-        """Return the admitted Workloads in some quota trees, in the order in which Kueue preempts them."""
+        It may reclaim borrowed quota in three cases: it needs no more than its queue's nominal quota, it has
+        hierarchical advantage, or `borrowWithinCohort` allows it.
+        """
+        if not all(self._may_preempt_for(name, amount, policy) for name, amount in request.items()):
+            return
+        at_peak = self.contested_roots(job, request, at_peak=True)
+        candidates = self.allowed(job, policy, at_peak)
+        same_queue = [victim for victim in candidates if victim.queue == job.queue]
+        yield from ((victim, set()) for victim in same_queue)
+        within_nominal = self._fits_nominal_without(same_queue, request)
+        roots = self.contested_roots(job, request) or at_peak
+        advantaged = self.cohorts_with_advantage(request)
+        ancestors = set(self.usage.owners(next(iter(request))))
+        for victim in candidates if roots == at_peak else self.allowed(job, policy, roots):
+            cohort = victim.queue != job.queue and _cohort_borrowed_from(self.usage, victim, roots, ancestors)
+            if cohort and (
+                within_nominal or cohort in advantaged or _preempts_while_borrowing(policy, job, victim)
+            ):
+                yield victim, roots
+
+    def allowed(self, job: KueueJob, policy: QueuePreemption, roots: Collection[str]) -> list[KueueJob]:
+        """Return the Workloads that the policies allow as victims, whoever borrows, in Kueue's order.
+
+        They use one of the contested quotas or, with a topology, a node of its flavor.
+        """
         users = {user for root in roots for user in self._users.get(root, ())}
-        return sorted(users, key=self._order.__getitem__)
+        for root in roots if job.uses_topology else ():
+            users.update(self._on_flavor.get(self.usage.quotas[root].flavor, ()))
+        rules = {True: policy.within_cluster_queue, False: policy.reclaim_within_cohort}
+        victims = (user for user in users if _allows(rules[user.queue == job.queue], job, user))
+        return sorted(victims, key=self._order.__getitem__)
 
     def contested_roots(self, job: KueueJob, request: Counter[str], *, at_peak: bool = False) -> set[str]:
         """Return the roots of the quota trees in which a Workload needs to preempt now, or may need to."""
+        if job.uses_topology:  # whichever quota it lacks, it may need to free nodes
+            return set(map(self.usage.root, request))
         exceeded = [name for name, amount in request.items() if self.usage.exceeded([(name, amount)])]
-        if job.uses_topology and not exceeded:  # it has enough quota, but may need to free nodes
-            return set(map(self.root, request))
         if at_peak:  # which includes its own largest request
             largest = job.largest_request
             exceeded += [
                 name for name, n in request.items() if self.peak.exceeded([(name, n - largest[name])])
             ]
-        return set(map(self.root, exceeded))
+        return set(map(self.usage.root, exceeded))
 
     def _fits_nominal_without(self, victims: list[KueueJob], request: Counter[str]) -> bool:
         """Whether a request fits its queue's nominal quota once some victims in that queue are gone."""
         used, quotas = self.usage.usage, self.usage.quotas
         freed = sum((victim.usage for victim in victims), Counter[str]())
         return all(used[name] - freed[name] + n <= quotas[name].nominal for name, n in request.items())
-
-    def _borrowing_victims(
-        self,
-        job: KueueJob,
-        policy: QueuePreemption,
-        request: Counter[str],
-        candidates: list[KueueJob],
-        *,
-        within_nominal: bool,
-    ) -> list[KueueJob]:
-        """Take candidates of other queues in order, for as long as their queue borrows.
-
-        The Workload may reclaim borrowed quota in three cases: it needs no more than its queue's nominal
-        quota (`within_nominal`), it has hierarchical advantage, or `borrowWithinCohort` allows it.
-        """
-        usage = self.usage
-        contested_roots = self.contested_roots(job, request) or self.contested_roots(
-            job, request, at_peak=True
-        )
-        advantaged = self.cohorts_with_advantage(request)
-        job_ancestors = {usage.quotas[step].owner for name in request for step in usage.path(name)}
-        without_victims = usage.copy()
-        victims = []
-        for victim in candidates:
-            contested_quotas = [name for name in victim.usage if self.root(name) in contested_roots]
-            cohort = _cohort_borrowed_from(without_victims, contested_quotas, job_ancestors)
-            if cohort is None:
-                continue
-            if within_nominal or cohort in advantaged or _preempts_while_borrowing(policy, job, victim):
-                victims.append(victim)
-                without_victims.charge(victim.usage.items(), times=-1)
-        return victims
 
     def _may_preempt_for(self, name: str, amount: int, policy: QueuePreemption) -> bool:
         """Whether the amount requested of one quota still allows the Workload to preempt.
@@ -202,7 +182,7 @@ class PreemptionCandidates:
         reclaim quota that others borrow from them, even if its own queue has to borrow.
         """
         fits = self._fits_by_level(request)
-        path = [self.usage.quotas[step].owner for step in self.usage.path(next(iter(request)))]
+        path = self.usage.owners(next(iter(request)))
         return set(path[fits.index(True) + 1 :]) if any(fits) else set()
 
 
@@ -215,14 +195,11 @@ class LaterVictims:
 
     def __init__(self, candidates: PreemptionCandidates, evictable: Collection[KueueJob]) -> None:
         self._candidates = candidates
-        lowest = candidates.usage.copy()
-        for job in evictable:
-            lowest.charge(job.usage.items(), times=-1)
-        self._at_lowest = PreemptionCandidates((), lowest)
+        self._at_lowest = PreemptionCandidates((), candidates.usage.without(job.usage for job in evictable))
         self._demands: dict[str, Counter[int]] = {}  # by quota and priority
         self._n_pending = Counter[str]()  # by root
         for job in candidates.pending:
-            self._n_pending.update(set(map(candidates.root, job.largest_request)))
+            self._n_pending.update(set(map(candidates.usage.root, job.largest_request)))
             for name, amount in job.largest_request.items():
                 self._demands.setdefault(name, Counter())[job.priority] += amount
 
@@ -230,9 +207,14 @@ class LaterVictims:
         """Return the Workloads that the policies allow as victims, whoever borrows."""
         if policy.reclaim_within_cohort == policy.within_cluster_queue == "Never":
             return []
-        roots = self._candidates.contested_roots(job, job.largest_request, at_peak=True)
-        rules = {True: policy.within_cluster_queue, False: policy.reclaim_within_cohort}
-        return [v for v in self._candidates.users(roots) if _allows(rules[v.queue == job.queue], job, v)]
+        candidates = self._candidates
+        roots = candidates.contested_roots(job, job.largest_request, at_peak=True)
+        trees = {candidates.usage.quotas[root].owner for root in roots}
+        return [
+            victim
+            for victim in candidates.allowed(job, policy, roots)
+            if not trees.isdisjoint(_owners(candidates.usage, victim))
+        ]
 
     def of(self, job: KueueJob, policy: QueuePreemption) -> list[KueueJob]:
         """Return the victims of a pending Workload; none if no other can change the usage before it."""
@@ -240,20 +222,37 @@ class LaterVictims:
         roots = candidates.contested_roots(job, job.largest_request, at_peak=True)
         if policy.reclaim_within_cohort == "Never" or all(self._n_pending[root] < 2 for root in roots):
             return []
-        ancestors = {
-            quotas[step].owner for name in job.largest_request for step in candidates.usage.path(name)
-        }
+        ancestors = set(candidates.usage.owners(next(iter(job.largest_request))))
         advantaged = set[str]().union(*map(self._at_lowest.cohorts_with_advantage, job.alternative_requests))
         remaining = Counter(candidates.usage.usage)
         victims = []
         for victim in (each for each in self.by_policy(job, policy) if each.queue != job.queue):
-            names = [name for name in victim.usage if candidates.root(name) in roots]
+            if not any(candidates.usage.root(name) in roots for name in victim.usage):
+                continue  # Kueue never tries it
+            names = candidates.usage.counterparts(victim.queue, roots)
             if any(remaining[name] + self._outranking(name, victim) > quotas[name].nominal for name in names):
-                cohort = _cohort_borrowed_from(candidates.peak, names, ancestors)
+                cohort = _cohort_borrowed_from(candidates.peak, victim, roots, ancestors)
                 if cohort and (cohort in advantaged or _preempts_while_borrowing(policy, job, victim)):
                     victims.append(victim)
             remaining.subtract(victim.usage)
         return victims
+
+    def exceed_borrowing(self, job: KueueJob, victims: Sequence[KueueJob]) -> bool:
+        """Whether some victims of a Workload are more than a queue or cohort borrows in the input."""
+        usage = self._candidates.usage
+        ancestors = {owner for name in job.largest_request for owner in usage.owners(name)}
+        by_owner: dict[str, list[Counter[str]]] = {}
+        for victim in victims:
+            for owner in set(_owners(usage, victim)) - ancestors:
+                by_owner.setdefault(owner, []).append(victim.usage)
+        for request in job.alternative_requests:
+            roots = self._candidates.contested_roots(job, request)
+            roots = roots or self._candidates.contested_roots(job, request, at_peak=True)
+            for owner, jobs in by_owner.items():
+                users = [each for each in jobs if not roots.isdisjoint(map(usage.root, each))]
+                if usage.n_reclaimable(usage.counterparts(owner, roots), users) < len(users):
+                    return True
+        return False
 
     def _outranking(self, name: str, victim: KueueJob) -> int:
         """Return the pending demand for a quota that Kueue would not preempt before a victim."""
@@ -262,17 +261,22 @@ class LaterVictims:
         )
 
 
-def _cohort_borrowed_from(usage: QuotaUsage, victim_quotas: list[str], job_ancestors: set[str]) -> str | None:
+def _owners(usage: QuotaUsage, job: KueueJob) -> list[str]:
+    """Return an admitted Workload's queue and the cohorts above it; empty if it uses no quota."""
+    return usage.owners(next(iter(job.usage), ""))
+
+
+def _cohort_borrowed_from(
+    usage: QuotaUsage, victim: KueueJob, roots: Collection[str], job_ancestors: set[str]
+) -> str | None:
     """Return the lowest cohort that a victim shares with the preemptor, if the victim borrows from it.
 
-    It does if its queue, and each cohort below the shared one, is above nominal for one of `victim_quotas`.
+    It does if its queue, and each cohort below the shared one, is above nominal in one of some quota trees.
     """
-    # All quotas of one queue pass through the same cohorts, so their paths to the root run in parallel.
-    for quotas_of_level in zip(*map(usage.path, victim_quotas), strict=True):
-        owner = usage.quotas[quotas_of_level[0]].owner
+    for owner in _owners(usage, victim):
         if owner in job_ancestors:
             return owner
-        if not any(usage.usage[name] > usage.quotas[name].nominal for name in quotas_of_level):
+        if not any(map(usage.is_borrowed, usage.counterparts(owner, roots))):
             break
     return None
 

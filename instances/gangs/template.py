@@ -200,7 +200,8 @@ def as_new_job(pod: Pod) -> Pod:
     """Return a pod as if its job were new: without a quota reservation, so that each copy uses quota."""
     if (queueing := pod.spec.queueing) is None:
         return pod
-    return with_spec(pod, queueing=queueing.model_copy(update={"reserved": False, "victim_class": ""}))
+    unadmitted = {"reserved": False, "victim_class": "", "contested": ()}
+    return with_spec(pod, queueing=queueing.model_copy(update=unadmitted))
 
 
 def _group_name(pod: Pod) -> str:

@@ -43,6 +43,9 @@ class Queueing(KubeModel):
     victim_class, preempts : str, tuple of str
         A running pod that has a `victim_class` can be evicted only by pods that list that class in
         `preempts`. The preemptor may be placed on any node.
+    contested : tuple of str
+        If other queues may preempt it, the roots of the quotas for which they may. Its own queue must then
+        borrow one of those (`framework.rules.reclaiming`).
     evicts_below : int
         The pod preempts only pods whose priority is below this.
     pod_priority : int or None
@@ -59,6 +62,7 @@ class Queueing(KubeModel):
     reserved: Bool = False
     victim_class: str = ""
     preempts: tuple[str, ...] = ()
+    contested: tuple[str, ...] = ()
     evicts_below: int = ALL_PRIORITIES
     pod_priority: int | None = None
     caveats: tuple[Caveat, ...] = ()
@@ -69,7 +73,7 @@ class Queueing(KubeModel):
     @cached_property
     def rules(self) -> tuple[object, ...] | None:
         """The fields that affect scheduling; None if they all have their defaults."""
-        empty_by_default = (self.charges, self.reserved, self.victim_class, self.preempts)
+        empty_by_default = (self.charges, self.reserved, self.victim_class, self.preempts, self.contested)
         if not any(empty_by_default) and self.evicts_below == ALL_PRIORITIES:
             return None
         return (*empty_by_default, self.evicts_below)

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import numpy as np
 
+from ...encoders.reclaim_rows import binding_reclaim_limits
+from ...framework.rules.reclaiming import initial_usage
 from ...models.checkpoints import with_checkpoints
 from ..arrays.costs import FORBIDDEN_TIER, Allowance
 from ..arrays.model import OUT, MaskTable
@@ -115,6 +117,34 @@ def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]
         if can_be_exceeded and max(scaled.values()) < 2**31:
             hard_limit: Cost = ((FORBIDDEN_TIER, 1),)
             yield Allowance(limit, list(scaled), excess_cost=hard_limit), list(scaled.values())
+
+
+def _reclaim_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]]:
+    """Yield the borrowed quota of each queue as an allowance, with the amount that an eviction gives back.
+
+    The amounts are negative, because absent pods use this allowance. It is stricter than the rule: it takes
+    the quota that allows most evictions, and assumes that the smallest job is the last. Jobs that their own
+    queue may preempt are left to the replay.
+    """
+    problem = model.problem
+    for limit, classes in binding_reclaim_limits(problem):
+        usage, rows = initial_usage(problem.cluster), []
+        for quota in limit.quotas:
+            amounts = {
+                model.n_pod_classes + each.victim.index: (amount, each.pods_per_job, each.size)
+                for each in classes
+                if not each.own_preemptors
+                and (amount := sum(n for name, n in each.job.amounts.items() if quota in usage.path(name)))
+            }
+            allowed = usage.borrowed(quota) - 1 + min((n for n, _, _ in amounts.values()), default=0)
+            total = sum(n * size for n, _, size in amounts.values())
+            by_pod = {c: -(-n // pods_per_job) for c, (n, pods_per_job, _) in amounts.items()}
+            rows.append((allowed / max(total, 1) if amounts else 1.0, allowed, by_pod))
+        share, allowed, by_pod = max(rows, key=lambda row: row[0], default=(1.0, 0, {}))
+        unit = gcd(*by_pod.values()) or 1
+        if share < 1 and max(by_pod.values()) // unit < 2**31:
+            allowance = Allowance(allowed // unit, list(by_pod), excess_cost=((FORBIDDEN_TIER, 1),))
+            yield allowance, [-amount // unit for amount in by_pod.values()]
 
 
 def build_state(
@@ -370,7 +400,7 @@ class _StateBuilder:
         costs = self._model.costs
         absence = lists_of(costs.absence_cost, width=2)
         eviction_budgets = [*costs.budgets, *costs.eviction_limits]
-        quotas = list(_quota_allowances(self._model))
+        quotas = [*_quota_allowances(self._model), *_reclaim_allowances(self._model)]
         budgets = [*eviction_budgets, *(allowance for allowance, _ in quotas)]
         excess_costs = [budget.excess_cost for budget in budgets]
 

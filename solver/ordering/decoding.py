@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from ...framework.cycle.equivalent_pods import equivalence_key
 from ...framework.planning.measures.group_rules import broken_groups, partly_evicted
 from ...framework.planning.packing import choose_node, first_node
+from ...framework.rules.reclaiming import excess_victims
 from ...framework.state.moves import Bind, Deallocate, bound_nodes, pods_leaving
 from ...framework.state.state import NO_ALLOCATIONS
 from ..model.device_solution import allocate_devices
@@ -110,8 +111,8 @@ def bind_fitting_pods(
 def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str, Allocation]) -> list[Move]:
     """Return the admissible part of a sequence of steps.
 
-    It omits bindings that the filters reject, evictions without a preemptor, pod groups that break their
-    rules, and partial evictions of groups that must be evicted whole.
+    It omits bindings that the filters reject, evictions without a preemptor or beyond a queue's borrowed
+    quota, pod groups that break their rules, and partial evictions of groups that must be evicted whole.
     """
     cluster = problem.cluster
     dropped: set[int] = set()
@@ -130,6 +131,7 @@ def salvage(problem: Problem, moves: Sequence[Move], chosen_devices: Mapping[str
         wasted.update(
             i for group in partly_evicted(cluster, evicted) for i in group.evicted_together if i in evicted
         )
+        wasted.update(excess_victims(cluster, bound_nodes(retained), evicted))
         broken = broken_groups(cluster, bound_nodes(retained), evicted)
         wasted.update(i for group in broken for i in group.pending)
         if not wasted:

@@ -22,6 +22,7 @@ from ...framework.planning.measures.weights import placed_weight
 from ...framework.rules.budgets import budgets, charged_budgets
 from ...framework.rules.eviction_limits import broken_limits
 from ...framework.rules.eviction_units import preemptor_nodes
+from ...framework.rules.reclaiming import excess_victims
 from ...framework.rules.victim_levels import charged_level, victim_priorities
 from ...framework.state.moves import Mark
 from ...framework.state.state import State
@@ -99,6 +100,7 @@ def evaluate_outcome(
     violating = violating_victims(charges, allowed, cluster.snapshot.limits.violations)
     # `violating_victims` has enforced the limit on violations, so only the other limits are tested here.
     is_valid = violating is not None and not any(broken_limits(cluster, evicted, violations=0))
+    is_valid = is_valid and not excess_victims(cluster, outcome.placed, evicted)
     excess = exceeded_default_limit(cluster, evicted) if is_valid else ""
     if violating is None:
         violating = _violating_if_invalid(charges, allowed, cluster.snapshot.limits.violations)

@@ -18,6 +18,7 @@ from ...framework.planning.measures.group_rules import group_violation_messages,
 from ...framework.planning.measures.replicas import exposure_of
 from ...framework.rules.composites import Composite
 from ...framework.rules.eviction_limits import broken_limits
+from ...framework.rules.reclaiming import excess_victims
 from ...framework.state.moves import Bind, Deallocate, Leave, Mark, Move, bound_nodes, pods_leaving
 from ...framework.state.state import State
 from ...models.errors import KubestowError
@@ -220,6 +221,8 @@ def inadmissible(cluster: Cluster, moves: Sequence[Move]) -> Iterator[str]:
             yield f"{pods[pod].key} is evicted but no preemptor is placed on its node"
     placed = {pod: node for pod, node in bound_nodes(moves).items() if pod not in evicted}
     yield from group_violation_messages(cluster, placed, evicted)
+    for pod, owner in excess_victims(cluster, placed, evicted).items():
+        yield f"{pods[pod].key} is evicted for another queue, but {owner} no longer borrows"
 
 
 def broken_rule_of(cluster: Cluster, moves: Sequence[Move], value: ObjectiveVector) -> str:

@@ -19,6 +19,7 @@ from support.generators.packing import tiny_packing
 from support.generators.partitions import tiny_partitions
 from support.generators.profiles import tiny_gated, tiny_profiled
 from support.generators.quotas import tiny_quotas
+from support.generators.reclaiming import tiny_reclaims
 from support.generators.rights import tiny_full_cards, tiny_full_racks
 from support.generators.rounds import tiny, tiny_rounds
 from support.generators.variants import (
@@ -86,6 +87,8 @@ SWEEPS = [
     (tiny_guards, DEFAULT, seeds(few=40, full=200)),
     (tiny_limits, DEFAULT, seeds(few=75, full=150)),
     (tiny_quotas, DEFAULT, seeds(few=40, full=600)),
+    (tiny_reclaims, DEFAULT, seeds(few=40, full=400)),
+    (tiny_reclaims, AS_LARGE_METERED, seeds(few=5, full=60, first=1000)),
     (tiny_volumes, DEFAULT, seeds(few=90, full=250)),
     (tiny_profiled, DEFAULT, seeds(few=40, full=80)),
     (tiny_gated, DEFAULT, seeds(few=25, full=40)),

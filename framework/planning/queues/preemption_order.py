@@ -144,18 +144,23 @@ class _NewJob:
         return is_needed
 
     def _may_reclaim(self, usage: QuotaUsage, victims: list[Footprint], short: list[str]) -> bool:
-        """Whether each other queue borrowed a contested quota until its last victim left."""
+        """Whether each other queue and cohort borrowed a contested quota until its last victim left."""
         own = self.footprint.quota
         if self._job.system != "Kueue" or not own:
             return True
-        contested = {[*usage.path(name)][-1] for name in short or own}
-        borrowed: dict[str, bool] = defaultdict(bool)
-        for name, amount in (pair for victim in victims for pair in victim.quota.items()):
-            quota, is_contested = usage.quotas[name], not contested.isdisjoint(usage.path(name))
-            borrowed[quota.owner] |= is_contested and usage.usage[name] + amount > quota.nominal
-        borrowed.pop(usage.quotas[next(iter(own))].owner, None)
-        borrows = any(usage.usage[name] + n > usage.quotas[name].nominal for name, n in own.items())
-        return all(borrowed.values()) and not (borrowed and borrows and self._job.reclaims_within_nominal)
+        contested = short if short and self._job.checks == "quota" else list(own)
+        ancestors = usage.owners(next(iter(own)))
+        before = usage.copy()
+        by_owner: dict[str, list[Counter[str]]] = defaultdict(list)
+        for victim in victims:
+            before.charge(victim.quota.items())
+            for owner in set(usage.owners(next(iter(victim.quota), ""))).difference(ancestors):
+                by_owner[owner].append(victim.quota)
+        borrows = any(usage.borrowed(name) + n > 0 for name, n in own.items())
+        return not (by_owner and borrows and self._job.reclaims_within_nominal) and all(
+            before.n_reclaimable(before.counterparts(owner, contested), jobs) == len(jobs)
+            for owner, jobs in by_owner.items()
+        )
 
     def _fits_nowhere(self, free: FreeCapacity) -> bool:
         """Whether the job certainly lacks quota, or nodes in one domain, under every flavor."""

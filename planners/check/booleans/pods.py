@@ -14,9 +14,12 @@ from ....framework.planning.default_limits import default_limits
 from ....framework.rules.budgets import budgets
 from ....framework.rules.eviction_units import eviction_units, preemptor_nodes
 from ....framework.rules.groups import NO_DOMAIN, Group, groups
+from ....framework.rules.reclaiming import initial_usage, owners_of, reclaim_limits
 from ....solver.plans.preemptors import may_preempt
 
 if TYPE_CHECKING:
+    from collections.abc import Mapping
+
     from ....framework.index.cluster import Cluster
     from .model import BooleanModel, Linear
 
@@ -28,6 +31,7 @@ def add_pods(booleans: BooleanModel) -> None:
         _capacity_rows(booleans)
     _quota_rows(booleans)
     _preemption_rows(booleans)
+    _reclaim_rows(booleans)
     _budget_rows(booleans)
     for group in groups(booleans.cluster):
         _group_rows(booleans, group)
@@ -123,6 +127,41 @@ def _preemption_rows(booleans: BooleanModel) -> None:
             counted[cap].append(is_evicted)
     for cap, evictions in counted.items():
         booleans.model.add(sum(evictions) <= defaults.caps[cap])
+
+
+def _reclaim_rows(booleans: BooleanModel) -> None:
+    """Take jobs from another queue or cohort only while it borrows; only the last may end the borrowing.
+
+    A job counts only if all that it frees reaches the borrowed quota, so not below a lending limit.
+    """
+    cluster, model, usage = booleans.cluster, booleans.model, initial_usage(booleans.cluster)
+
+    def freed(amounts: Mapping[str, int], quota: str) -> int:
+        paths = ((list(usage.path(name)), amount) for name, amount in amounts.items())
+        return sum(
+            amount
+            for path, amount in paths
+            if quota in path and not any(usage.quotas[step].retained for step in path[: path.index(quota)])
+        )
+
+    for limit in reclaim_limits(cluster):
+        members = [i for i in cluster.pending if limit.owner in owners_of(cluster, i)]
+        borrows = {quota: model.new_bool_var(f"{quota} is borrowed") for quota in limit.quotas}
+        earlier, last = [], []
+        for job in limit.jobs:
+            v = job.pods[0]
+            earlier.append(model.new_bool_var(f"{v} is reclaimed earlier"))
+            last.append(model.new_bool_var(f"{v} is reclaimed last"))
+            own_preemptors = booleans.placed([i for i in members if may_preempt(cluster, i, v)])
+            model.add(earlier[-1] + last[-1] >= _is_evicted(booleans, v) - own_preemptors)
+            model.add(earlier[-1] + last[-1] <= sum(borrows.values()))
+        model.add_at_most_one(last)
+        for quota, is_borrowed in borrows.items():
+            terms: list[tuple[int, Linear]] = [
+                (freed(job.amounts, quota), each) for job, each in zip(limit.jobs, earlier, strict=True)
+            ]
+            total = sum(amount for amount, _ in terms)
+            booleans.at_most([*terms, (total, is_borrowed)], total + usage.borrowed(quota) - 1)
 
 
 def _is_evicted(booleans: BooleanModel, v: int) -> Linear:

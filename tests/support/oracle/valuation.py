@@ -27,6 +27,7 @@ from support.oracle.group_valuation import (
     nodes_of_preemptors,
     preferred_excess,
 )
+from support.oracle.reclaim_valuation import reclaims_too_much
 
 # kube-scheduler's default weights of its score plugins, and the highest score that a plugin gives.
 NODE_AFFINITY_WEIGHT = 2
@@ -75,7 +76,7 @@ def tiers_of(cluster, placed, removed, prefer="none", allocations=()):
     dict of name to (sense, value), or None
         The tiers, most important first. None if the end state breaks a guard, a limit or a pod group's rules.
     """
-    if is_broken(cluster, placed, removed):
+    if is_broken(cluster, placed, removed) or reclaims_too_much(cluster, placed, removed):
         return None
     pods = cluster.pods
     evicted = [v for v in removed if not pods[v].terminating]

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from .....framework.index.quota_charges import charges_by_nodes, is_charged
 from .....framework.rules.queue_preemption import may_evict
+from .....framework.rules.reclaiming import owners_of, reclaim_limits
 from .....framework.state.state import State
 from .....models.kubernetes.queueing import ALL_PRIORITIES, UNQUEUED
 from ...edits import at, on_specs, set_to
@@ -35,6 +36,7 @@ def reasons(subject: Subject) -> Iterator[Reason]:
     the subject's quotas to the root of the quota tree.
     """
     yield from _preemption_policies(subject)
+    yield from _reclaim_limits(subject)
     yield from _quota_limits(subject)
 
 
@@ -54,6 +56,28 @@ def _preemption_policies(subject: Subject) -> Iterator[Reason]:
             field="preemption",
             text="limit: the queues do not let it preempt every pod of lower priority",
             lift=on_specs(subject.keys, "queueing", lambda old: (old or UNQUEUED).model_copy(update=policy)),
+        )
+
+
+def _reclaim_limits(subject: Subject) -> Iterator[Reason]:
+    """Yield a reason if the subject may preempt in another queue, but only while that queue borrows."""
+    cluster = subject.cluster
+    victims = {
+        cluster.pods[v].key
+        for limit in reclaim_limits(cluster)
+        for info in subject.representatives
+        if limit.owner not in owners_of(cluster, info.index)
+        for job in limit.jobs
+        if may_evict(cluster, info.index, job.pods[0])
+        for v in job.pods
+    }
+    if victims:
+        yield Reason(
+            kind="limit",
+            object="the preemption policy",
+            field="preemption.reclaimWithinCohort",
+            text="limit: it may preempt in another queue only while that queue borrows",
+            lift=on_specs(victims, "queueing", lambda old: old and old.model_copy(update={"contested": ()})),
         )
 
 
