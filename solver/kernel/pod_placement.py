@@ -87,7 +87,7 @@ def _ejection_price(s: SearchArrays, item: int) -> float:
     price = s.absence_price[cls]
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
         budget = s.budgets.values[k, BUDGET]
-        if not was_pending(s, item) and exceeds_budget(s, item, budget):
+        if not was_pending(s, item) and exceeds_budget(s, item, k):
             price += s.budget_price[budget]
     return float(price)
 

@@ -12,6 +12,7 @@ from .items import first_item, gang_items, gang_of, is_absent, is_item
 from .search_state import (
     ANY_CARDS,
     BUDGET,
+    BUDGET_USE,
     HARD,
     ITEM,
     JOURNAL_LENGTH,
@@ -35,10 +36,10 @@ def top_priority(s: SearchArrays, node: int) -> int:
     return int(priority)
 
 
-def exceeds_budget(s: SearchArrays, victim: int, budget: int) -> bool:
-    """Whether a budget is exceeded once a victim is evicted. An absent victim is charged to it already."""
-    left_after_eviction = s.budget_left[budget] if is_absent(s, victim) else s.budget_left[budget] - 1
-    return bool(left_after_eviction < 0)
+def exceeds_budget(s: SearchArrays, victim: int, k: int) -> bool:
+    """Whether a victim exceeds the budget in row k of `budgets`. If absent, it is charged already."""
+    left, use = s.budget_left[s.budgets.values[k, BUDGET]], s.budgets.values[k, BUDGET_USE]
+    return bool(use > 0 and (left if is_absent(s, victim) else left - use) < 0)
 
 
 def has_preemptor(s: SearchArrays, victim: int, priority: int) -> bool:
@@ -46,7 +47,7 @@ def has_preemptor(s: SearchArrays, victim: int, priority: int) -> bool:
     cls = s.item_class[victim]
     required = s.priority[cls]  # for a victim, this is the lowest priority that may preempt it
     for k in range(s.budgets.start[cls], s.budgets.start[cls + 1]):
-        if exceeds_budget(s, victim, s.budgets.values[k, BUDGET]):
+        if exceeds_budget(s, victim, k):
             required = max(required, s.min_priority_to_violate_pdb[cls])
     if priority < required and s.leaf[victim] != NONE:  # it is in a gang
         first, end = gang_items(s, gang_of(s, victim))

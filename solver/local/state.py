@@ -101,18 +101,19 @@ def _quota_allowances(model: ArrayModel) -> Iterator[tuple[Allowance, list[int]]
     The kernel counts absent pods, so `sum(amount * placed) <= quota` is written as
     `0 <= (quota - sum(amount * all pods)) + sum(amount * absent)`. The bracket is the allowance's limit.
 
-    Charges that depend on the node, and what evictions give back, are left to the filters. So are quotas
-    whose amounts do not fit the kernel's 32-bit tables.
+    An absent victim gives its amount back too. Charges that depend on the node are left to the filters. So
+    are quotas whose amounts do not fit the kernel's 32-bit tables.
     """
     for row in model.costs.quotas:
         amounts: Counter[int] = Counter()
         for cls, nodes, amount in row.placed:
             is_charged_everywhere = (cls.mask <= nodes).all()
             amounts[cls.index] += amount if is_charged_everywhere else 0
-        unit = gcd(*amounts.values()) or 1
+        unit = gcd(*amounts.values(), *(amount for _, amount in row.released)) or 1
         scaled = {c: amount // unit for c, amount in amounts.items() if amount}
         demand_of_all = sum(int(model.class_size[c]) * amount for c, amount in scaled.items())
         limit = max(row.limit, 0) // unit - demand_of_all
+        scaled |= {model.n_pod_classes + v.index: n // unit for v, n in row.released if n >= unit}
         can_be_exceeded = limit < 0
         if can_be_exceeded and max(scaled.values()) < 2**31:
             hard_limit: Cost = ((FORBIDDEN_TIER, 1),)

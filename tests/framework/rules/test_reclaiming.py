@@ -1,7 +1,7 @@
 """Every victim that Kueue's policies allow is offered, and another queue loses jobs only while it borrows."""
 
 import pytest
-from support.builders.ecosystem import kueue, nodes, solve
+from support.builders.ecosystem import RACK, kueue, nodes, solve
 from support.generators.reclaiming import TOPOLOGY_FLAVOR, rack_job, rack_queue, running_job
 
 import kubestow
@@ -82,3 +82,15 @@ def test_why_names_the_limit_on_reclaiming_and_check_confirms_it():
     answer = kubestow.why(snapshot, "new", workers=1)
     assert any("only while that queue borrows" in row["text"] for row in answer.document["core"])
     assert kubestow.check(answer.to_dict(), snapshot).holds
+
+
+@pytest.mark.slow
+def test_local_search_uses_the_quota_that_victims_free():
+    """The cohort has no free quota. Each of the 20 jobs needs one of 40 racks, which the guest has filled."""
+    racks = [nodes({RACK: str(k)}, **{f"n{k}x": 2})[0] for k in range(40)]
+    running = (item for k in range(80) for item in running_job(f"old{k}", "guest", [f"n{k // 2}x"]))
+    queues = [*rack_queue("guest", 40), *rack_queue("owner", 40, reclaimWithinCohort="Any")]
+    pending = (rack_job(f"new{k}", "owner", cpu=2) for k in range(20))
+    snapshot = snapshot_of([*racks, *TOPOLOGY_FLAVOR, *queues, *running, *pending])
+    plan = kubestow.solve(snapshot, work_limit=2, methods=["local-search"]).plan
+    assert (len(plan.placed()), len(plan.evictions)) == (20, 40)
