@@ -33,8 +33,9 @@ def preemption_policy_error(spec: GroupSpec, pods: Sequence[Pod]) -> str | None:
     """Return the error if a group's pending pods differ from it in preemptionPolicy; else None."""
     if spec.translated_from or not pods:
         return None
-    # A group without a priority has no class either, and takes its pods' values.
-    expected = (pods[0].spec if spec.priority is None else spec).preemption_policy
+    # A group without a priority has no class either. Like one without a policy, it takes its pods' value.
+    follows_pods = spec.priority is None or spec.preemption_policy is None
+    expected = (pods[0].spec if follows_pods else spec).preemption_policy
     for pod in pods:
         if (pod.spec.preemption_policy == "Never") != (expected == "Never"):
             return (

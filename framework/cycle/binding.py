@@ -85,10 +85,10 @@ class Binding:
         return self._missing_state_error or self._volume_error(i) or self._claim_error(state, i)
 
     def _find_missing_state_error(self) -> Status | None:
-        """Return the error that every pod gets if a plugin runs without its PreFilter, or None."""
+        """Return the error that every pod gets if a plugin that has a PreFilter runs without it, or None."""
         for point in (RESERVE, PRE_BIND):
             for name in self._profile.points[point]:
-                if not self._profile.calls(name, PRE_FILTER):
+                if name != names.DEFAULT_PREEMPTION and not self._profile.calls(name, PRE_FILTER):
                     return _failed(point, name, NOT_FOUND)
         return None
 

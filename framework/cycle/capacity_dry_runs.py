@@ -99,7 +99,7 @@ class CapacityDryRuns:
 
     def cheapest(self, positions: Ints) -> Candidate:
         """Return the candidate of the lowest `CandidateCost` among some that `helps` marks, at least one."""
-        table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).ranks
+        table, nodes, ranks = self._table, self._nodes[positions], importance_of(self._cluster).age_ranks
         best = table.cheapest_node(self._cluster, nodes)
         pods = self._victims.pods[:, best].take(table.evicts[best].nonzero()[0])
         victims = tuple(sorted(pods.tolist()[::-1], key=ranks.item))
@@ -299,4 +299,4 @@ def _weights(cluster: "Cluster") -> Ints:
 @cached(Dependency.PODS | Dependency.START_TIMES, any_queue=True)
 def _earliness(cluster: "Cluster") -> Ints:
     """Return a positive number for each pod: the higher its priority and the older it is, the higher."""
-    return len(cluster.pods) + 1 - importance_of(cluster).ranks
+    return len(cluster.pods) + 1 - importance_of(cluster).age_ranks

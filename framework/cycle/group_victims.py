@@ -20,6 +20,7 @@ from ..index.caches import Dependency, cached
 from ..rules.composites import Composite
 from ..rules.eviction_units import eviction_unit_of
 from ..rules.groups import Group, group_of
+from .importance import importance_of, ranks_as_group
 
 if TYPE_CHECKING:
     from ..index.cluster import Cluster
@@ -36,11 +37,11 @@ class VictimUnit:
         The pods, which may be on different nodes.
     priority : int
     grouped : bool
-        Whether the pods are those of a group.
+        Whether it ranks as a group.
     start : datetime
         When the unit started.
     ranks_as_tree : bool
-        Whether it is a tree of groups, in a release that ranks those above single groups.
+        Whether it is a tree of groups, which ranks above single groups.
     """
 
     pods: tuple[int, ...]
@@ -82,7 +83,9 @@ def units_of(cluster: "Cluster", state: "State", pods: Iterable[int]) -> list[Vi
         group = _atomic_group(cluster, j)
         if group is None:
             info = cluster.pods[j]
-            units.append(VictimUnit((j,), info.priority, grouped=False, start=info.start))
+            units.append(
+                VictimUnit((j,), info.priority, grouped=ranks_as_group(cluster, j), start=info.start)
+            )
         else:
             atomic_groups[group.index] = group
     units += [_unit(cluster, state, group) for group in atomic_groups.values()]
@@ -95,7 +98,7 @@ def lower_units_on(state: "State", n: int, priority: int) -> dict[tuple[int, ...
     members = _members(cluster)
     if not len(members) or n not in state.node_of[members]:  # the same result, faster
         lower = [j for j in state.pods_on(n) if pods[j].priority < priority]
-        return {(j,): [j] for j in sorted(lower, key=lambda j: (-pods[j].priority, pods[j].start))}
+        return {(j,): [j] for j in sorted(lower, key=importance_of(cluster).ranks.item)}
     units = (unit.pods for unit in units_of(cluster, state, state.pods_on(n)) if unit.priority < priority)
     return {unit: [j for j in unit if state.node_of[j] == n] for unit in units}
 
@@ -106,8 +109,7 @@ def _unit(cluster: "Cluster", state: "State", group: Group) -> VictimUnit:
     group_priorities = [] if group.priority is None else [group.priority]
     priority = max((*group_priorities, *(info.priority for info in infos)))
     start = min(info.start for info in infos)
-    ranks_as_tree = isinstance(group, Composite) and cluster.release.ranks_by_victims
-    return VictimUnit(pods, priority, grouped=True, start=start, ranks_as_tree=ranks_as_tree)
+    return VictimUnit(pods, priority, grouped=True, start=start, ranks_as_tree=isinstance(group, Composite))
 
 
 def _atomic_group(cluster: "Cluster", j: int) -> Group | None:

@@ -120,7 +120,7 @@ _BUILT_IN: Final[dict[str, PluginEntry]] = by_name(
         ),
         PluginEntry(
             names.DEFAULT_PREEMPTION,
-            frozenset({PRE_ENQUEUE, POST_FILTER}),
+            frozenset({PRE_ENQUEUE, POST_FILTER, RESERVE}),
             hints=True,
             reads=Reads.CLASS_FIELDS,
         ),

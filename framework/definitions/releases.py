@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Final
 from ...models.kubernetes.gpu_sharing import DRIVER_SUFFIX
 from ...models.kubernetes.kube_version import KubeVersion
 from . import names
-from .default_plugins import PLUGINS, SCORE
+from .default_plugins import PLUGINS, RESERVE, SCORE
 from .workload_cycles import PROPOSAL, V1_36, V1_37
 
 if TYPE_CHECKING:
@@ -78,6 +78,8 @@ class Release:
         releases require it to declare that.
     whole_groups : bool
         Whether preemption for a single pod evicts all members of a group with disruptionMode `all`.
+    members_outrank_pods : bool
+        Whether a group's member that is evicted by itself is a more important victim than a standalone pod.
     oversized_unresolvable : bool
         Whether a request above a node's whole allocatable keeps preemption from trying that node.
     requires_csi_drivers : bool
@@ -96,8 +98,7 @@ class Release:
         Whether a group's cycle ends early: at a feasible nominated placement, or after a share of the
         placements that falls with their number of nodes.
     ranks_by_victims : bool
-        Whether a preempting group prefers the nodes with the cheapest victims, and a tree of groups is a more
-        important victim than a group.
+        Whether a preempting group prefers the nodes with the cheapest victims.
     max_tree_levels : int
         The most levels of a tree of groups, including its PodGroups.
     validates_policies : bool
@@ -123,6 +124,7 @@ class Release:
     gang_jobs: bool
     whole_groups: bool
     image_volumes: ImageVolumes = ImageVolumes.IGNORED
+    members_outrank_pods: bool = False
     oversized_unresolvable: bool = True
     requires_csi_drivers: bool = False
     empty_selectors_match: bool = False
@@ -193,6 +195,7 @@ _LATER_ON: Final = (
     "DRAExtendedResource",
 )
 """Gates that are disabled by default in 1.34 and enabled since 1.36."""
+_POINTS_SINCE_1_38: Final = {names.DEFAULT_PREEMPTION: frozenset({RESERVE})}
 
 _V1_36 = Release(
     version=KubeVersion.V1_36,
@@ -207,6 +210,7 @@ _V1_36 = Release(
     current_cycle=V1_36,
     gang_jobs=True,
     whole_groups=False,
+    absent_points=_POINTS_SINCE_1_38,
     gates={
         **dict.fromkeys(
             (*_ON, *_LATER_ON, "NodeDeclaredFeatures", "InPlacePodLevelResourcesVerticalScaling"), True
@@ -236,6 +240,7 @@ _V1_37 = replace(
     current_cycle=V1_37,
     gang_jobs=False,
     whole_groups=True,
+    members_outrank_pods=True,
     image_volumes=ImageVolumes.AS_CONTAINERS,
     gates={
         **_V1_36.gates,
@@ -258,7 +263,7 @@ _V1_34 = Release(
     gang_jobs=False,
     whole_groups=False,
     absent=frozenset({names.NODE_DECLARED_FEATURES}),
-    absent_points={names.DYNAMIC_RESOURCES: frozenset({SCORE})},
+    absent_points={names.DYNAMIC_RESOURCES: frozenset({SCORE}), **_POINTS_SINCE_1_38},
     gates={**dict.fromkeys(_ON, True), **dict.fromkeys((*_LATER_ON, "StorageCapacityScoring"), False)},
 )
 _OFF_IN_1_33: Final = (
@@ -286,7 +291,7 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         empty_offers=False,
         allocator_leaks_counters=True,
         requires_csi_drivers=True,
-        absent_points={},
+        absent_points=_POINTS_SINCE_1_38,
         gates={**_V1_34.gates, **dict.fromkeys(_NEW_IN_1_35, False)},
     ),
     KubeVersion.V1_36: _V1_36,
@@ -299,7 +304,9 @@ RELEASES: Final[Mapping[KubeVersion, Release]] = {
         pool_faults_are_local=True,  # kubernetes/kubernetes#141898
         empty_label_is_domain=False,  # kubernetes/kubernetes#140308
         samples_placements=True,  # kubernetes/kubernetes#139472 and #139859
+        members_outrank_pods=False,  # kubernetes/kubernetes#142955
         ranks_by_victims=True,
+        absent_points={},
         max_tree_levels=5,
         validates_policies=True,  # kubernetes/kubernetes#141930 and #142719
     ),

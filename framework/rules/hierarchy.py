@@ -167,8 +167,9 @@ def _disagreement(parent: PodGroupSpec, child: PodGroupSpec) -> str:
         return "the basic policy"
     if parent.disruption_mode == "all" != child.disruption_mode:
         return f"the disruption mode {child.disruption_mode}"
-    # A group without a priority has no class either, and takes its pods' values.
-    if None not in (parent.priority, child.priority) and parent.preemption_policy != child.preemption_policy:
+    # A group without a priority has no class either. Like one without a policy, it takes its pods' value.
+    policies = parent.preemption_policy, child.preemption_policy
+    if None not in (parent.priority, child.priority, *policies) and policies[0] != policies[1]:
         return f"the preemption policy {child.preemption_policy}"
     return ""
 

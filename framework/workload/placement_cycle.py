@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING, Any
 from ..cycle.candidate_cost import Candidate as NodeVictims
 from ..cycle.cycle import Cycle
 from ..cycle.preemption import Preemption
-from ..definitions import rights
+from ..definitions import names, rights
+from ..definitions.default_plugins import RESERVE
 from ..definitions.message import NO_NODES
 from ..rules.composites import Composite
 from .attempt import assume_on_plugins, replay_members
@@ -181,11 +182,14 @@ def preempt_for_group(
     evicted: Collection[int] = (),
 ) -> GroupPreemption | str:
     """Find victims in the placement that is best once all possible victims are gone, or return why not."""
+    cluster = variant.cluster
+    # DefaultPreemption records the victims of earlier members at Reserve, and does not rank without it.
+    is_ranked = cluster.release.ranks_by_victims and cluster.profile(info.pods[0]).calls(
+        names.DEFAULT_PREEMPTION, RESERVE
+    )
 
     def place(emptied: "State") -> Assignment:
-        ranking = (
-            VictimRanking(state, emptied, pdb_tracker) if variant.cluster.release.ranks_by_victims else None
-        )
+        ranking = VictimRanking(state, emptied, pdb_tracker) if is_ranked else None
         attempt = TreeWalk(variant, info, pdb_tracker, evicted, state, ranking).run(emptied)
         return attempt.assignment if attempt.feasible else {}
 

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from pydantic import BaseModel
 
-from ...models.ecosystem.platform_tables import WEBHOOKS
+from ...models.ecosystem.platform_tables import WEBHOOKS, may_hold_resources
 from ...models.ecosystem.projects import project_of_unmodelled_kind, unmodelled_fields, unmodelled_keys
 from ...models.kubernetes.annotations import UNMODELLED
 from ...models.kubernetes.custom_workloads import has_finished, is_reduced
@@ -21,6 +21,7 @@ from .recognition import is_stored
 from .unknown_fields import Shape, shape_of, unknown_fields
 
 _IN_TEMPLATE: Final = ".template.spec."
+_KINDS_WITH_DECISIVE_STATUS: Final = ("Pod", "Node")
 _DEFINING_FIELDS: Final = ("operator", "effect", "whenUnsatisfiable")
 
 
@@ -46,10 +47,19 @@ def with_kubernetes_fields(model: type[BaseModel], raw: dict[str, Any]) -> dict[
     is_custom = "." in str(raw.get("apiVersion")) and ".k8s.io/" not in str(raw.get("apiVersion"))
     has_spec = "spec" in shape_of(model).known  # a few kinds, such as PriorityClass, have none
     settings = {"spec": raw.get("spec")} if has_spec else {k: v for k, v in raw.items() if k != "metadata"}
+    if raw.get("kind") in _KINDS_WITH_DECISIVE_STATUS:
+        settings["status"] = raw.get("status")
     for field in unknown_fields(model, settings):
+        if _is_status_detail(field.path):
+            continue
         if field.is_unmodelled or (is_stored(raw) and (not is_custom or _IN_TEMPLATE in field.path)):
             names.append(_name(raw, re.sub(r"\[[^]]*\]", "", field.path)))
     return _recorded(raw, names)
+
+
+def _is_status_detail(path: str) -> bool:
+    """Whether a field is nested in a known part of a status, such as a condition, and names no resources."""
+    return path.startswith("status.") and path.count(".") > 1 and not may_hold_resources(path)
 
 
 def _name(raw: Mapping[str, Any], path: str) -> str:

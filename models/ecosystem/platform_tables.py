@@ -8,8 +8,8 @@ from .table import Names, Project
 KUBERNETES: Final = Names(
     simulations="activeDeadlineSeconds persistentVolumeClaimRetentionPolicy successPolicy",
     unmodelled="""compatibilityGroups derivedAttributes draConstraints evictionResponders extenders
-        nodeAllocatableResourceMappings nodeAllocatableResources placementFeasible podPreemptionPolicy
-        skipNodeOperations suitableNodes""",
+        extraNodeAllocatableResources nodeAllocatableResourceClaimStatuses nodeAllocatableResourceMappings
+        nodeAllocatableResources placementFeasible podPreemptionPolicy skipNodeOperations suitableNodes""",
     neutral={"persistentVolumeClaimRetentionPolicy": ({"whenDeleted": "Retain", "whenScaled": "Retain"},)},
 )
 """Fields of Kubernetes, at any depth, that are no misspellings even if no API server stored their object."""
@@ -18,6 +18,11 @@ KUBERNETES: Final = Names(
 def has_no_effect(field: str, value: object) -> bool:
     """Whether a field is among those of `KUBERNETES`, but is empty or has its default."""
     return field in KUBERNETES.support and value in ([], {}, *KUBERNETES.neutral.get(field, ()))
+
+
+def may_hold_resources(path: str) -> bool:
+    """Whether the path of an unknown field suggests that it takes or offers a node's resources."""
+    return any(word in path.lower() for word in ("resource", "allocat", "capacity", "overhead"))
 
 
 KUBERNETES_KINDS: Final = Project(

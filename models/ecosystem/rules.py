@@ -34,7 +34,7 @@ from ..lifecycle.owners import PodOwner, is_made_up
 from ..snapshot import OBJECT_FIELDS, Snapshot
 from .node_tables import HAMI, KARPENTER
 from .operator_tables import TRAINER
-from .platform_tables import KUBERNETES_KINDS, OPENSHIFT, OTHERS, WEBHOOKS
+from .platform_tables import KUBERNETES_KINDS, OPENSHIFT, OTHERS, WEBHOOKS, may_hold_resources
 from .projects import (
     GPU_PREFIX,
     PROJECTS,
@@ -261,9 +261,15 @@ class UnmodelledRules:
                 if project is TRAINER:  # its pods would compete with all others
                     yield _ALL_PODS, "", spec.kind
         yield from ((project.name, "", name) for project, name in newer_releases(self._snapshot))
-        for pod in self._snapshot.pods:  # anti-affinity also restricts other pods
+        for pod in self._snapshot.pods:
             if (names := pod.metadata.annotations.get(UNMODELLED)) and not pod.is_terminal:
-                yield from ((_ALL_PODS, "", name) for name in names.split() if "podAntiAffinity.req" in name)
+                yield from ((_ALL_PODS, "", name) for name in names.split() if _restricts_others(pod, name))
+
+
+def _restricts_others(pod: Pod, name: str) -> bool:
+    """Whether a pod's unmodelled field may keep others off nodes, by anti-affinity or by resources."""
+    holds_resources = name.startswith("Pod.status.") or (name.startswith("Pod.") and may_hold_resources(name))
+    return "podAntiAffinity.req" in name or (holds_resources and bool(pod.spec.node_name))
 
 
 def _scope_of_kind(project: Project, spec: UnmodelledKindSpec) -> str:

@@ -106,7 +106,11 @@ def _admitted_fields(
         change["priority"] = 0
     if priority_class is not None and not spec.priority_class_name:
         change["priority_class_name"] = priority_class.name
-    if spec.preemption_policy is None:
+    # A group that is stored without the field, or whose class is unknown, takes the policy of its pods.
+    follows_pods = not isinstance(item, Pod) and (
+        item.metadata.uid or (spec.priority_class_name and priority_class is None)
+    )
+    if spec.preemption_policy is None and not follows_pods:
         change["preemption_policy"] = (
             priority_class.preemption_policy if priority_class else "PreemptLowerPriority"
         )

@@ -22,13 +22,13 @@ _UNREAD: Final = {
         "KubeSchedulerConfiguration": "extenders",
         "NodeSpec": "podPreemptionPolicy",
         "PodSpec": "evictionResponders",
+        "PodStatus": "nodeAllocatableResourceClaimStatuses",
         "ResourceSliceSpec": "skipNodeOperations",
         "StatefulSetSpec": "persistentVolumeClaimRetentionPolicy",
     },
     "follows from a field that is a condition": {
         "AllocationResult": "availableOnNodes",
         "DeviceRequestAllocationResult": "skipNodeOperations",
-        "PodStatus": "nodeAllocatableResourceClaimStatuses",
     },
     "has another form that is read: an earlier API version, or a type of the same name": {
         "CompositePodGroupSpec": "podGroupTemplateRef",

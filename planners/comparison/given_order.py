@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...framework.cycle.importance import importance_of
 from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.reprieve_order import protected, violating
 from ...framework.dra.index import claim_keys
@@ -92,7 +93,7 @@ class GivenOrder:
             if pods[v].initial_node == node and may_preempt(cluster, pod, v)
             if pods[v].terminating or (may_evict_running and (never_evict is None or not never_evict[v]))
         ]
-        candidates.sort(key=lambda v: (-pods[v].priority, pods[v].start))
+        candidates.sort(key=importance_of(cluster).ranks.item)
         pdb_tracker, priority = PdbTracker(cluster), pods[pod].priority
         pdb_tracker.charge(earlier_victims)
         unqueued = [v for v in candidates if not queue_class_of(cluster, v)]  # queues may evict the others

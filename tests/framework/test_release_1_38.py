@@ -162,7 +162,11 @@ def test_tree_may_have_five_levels_on_condition(n_levels, placed):
     [
         ({"gang": 1}, {}, "the basic policy"),
         ({"gang": 1, "disruptionMode": "all"}, {"gang": 1}, "the disruption mode single"),
-        ({"priority": 0, "preemptionPolicy": "Never"}, {"priority": 0}, "the preemption policy"),
+        (
+            {"priority": 0, "preemptionPolicy": "Never"},
+            {"priority": 0, "preemptionPolicy": "PreemptLowerPriority"},
+            "the preemption policy",
+        ),
     ],
 )
 def test_tree_whose_policies_disagree_is_not_scheduled(parent, child, fault):
@@ -172,6 +176,39 @@ def test_tree_whose_policies_disagree_is_not_scheduled(parent, child, fault):
 
 
 def test_member_with_another_preemption_policy_blocks_its_group_on_condition():
-    objects = node("a"), group("g", gang=1, priority=0), pod("m").member("g").never()
+    preempting = group("g", gang=1, priority=0, preemptionPolicy="PreemptLowerPriority")
+    objects = node("a"), preempting, pod("m").member("g").never()
     assert by_release(nodes_of, *objects) == [["a"], []]
     assert by_release(causes, *objects) == [[], [ONE_PREEMPTION_POLICY]]
+
+
+def test_stored_group_without_a_preemption_policy_takes_that_of_its_pods():
+    new = group("g", gang=2, priority=0)
+    stored = new.model_copy(update={"metadata": new.metadata.model_copy(update={"uid": "acme"})})
+    member = pod("m").member("g")
+    assert nodes_of(greedy(node("a"), stored, member.never().times(2))) == ["a", "a"]
+    assert nodes_of(greedy(node("a"), stored, member.never(), pod("other").member("g"))) == []
+
+
+@pytest.mark.parametrize("action, victims", [("enabled", ["va"]), ("disabled", ["va", "vb"])])
+def test_nodes_are_ranked_only_if_default_preemption_reserves(action, victims):
+    objects = node("a", cpu="4"), node("b", cpu="4"), victim("va", "a"), victim("vb", "b"), *GANG_OF_TWO
+    profile = {"plugins": {"reserve": {action: [{"name": "DefaultPreemption"}]}}}
+    assert victims_of(greedy(*objects, configuration={"profiles": [profile]})) == victims
+
+
+@pytest.mark.parametrize("in_group", [False, True], ids=["pod preempts", "group preempts"])
+def test_member_outranks_an_older_standalone_victim_only_in_1_37(in_group):
+    running = victim("standalone", "a").started(9), victim("member", "a").member("v").started(1)
+    preemptor = pod("p").req(cpu="4").priority(9)
+    pending = (group("g", gang=1, priority=9), preemptor.member("g")) if in_group else (preemptor,)
+    objects = node("a", cpu="8"), group("v", gang=1), *running, *pending
+    assert by_release(victims_of, *objects) == [["standalone"], ["member"]]
+
+
+def test_tree_outranks_a_larger_group_as_a_victim():
+    whole = {"gang": 1, "disruptionMode": "all"}
+    groups_ = composite("top", **whole), group("leaf", parent="top", **whole), group("flat", **whole)
+    running = victim("in-tree", "a").member("leaf"), pod("v").req(cpu="2").on("a").member("flat").times(2)
+    objects = node("a", cpu="8"), *groups_, *running, pod("p").req(cpu="4").priority(9)
+    assert by_release(victims_of, *objects) == [["v-0", "v-1"]] * 2

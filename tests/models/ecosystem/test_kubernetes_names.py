@@ -1,7 +1,16 @@
 """Unknown fields, values, kinds and releases make the answers that they could change conditional."""
 
 import pytest
-from support.builders.ecosystem import job, kueue, obj, quota_queue, with_saved_copies
+from support.builders.ecosystem import (
+    job,
+    kueue,
+    nodes,
+    obj,
+    placed_count,
+    pods,
+    quota_queue,
+    with_saved_copies,
+)
 from support.builders.lifecycle import cluster, manifest, quota, replicas, with_metadata
 from support.builders.what_if import budget, node, pod, priority_class, workload
 
@@ -242,3 +251,30 @@ def test_deadline_of_a_pod_affects_only_simulations():
     rules = UnmodelledRules(cluster(*NODES, pod("new", activeDeadlineSeconds=60)))
     assert rules.all_names(["evictions"]) == []
     assert rules.all_names(["simulations"]) == ["Pod.spec.activeDeadlineSeconds"]
+
+
+@pytest.mark.parametrize(
+    "kind, part, fields, name",
+    [
+        ("Pod", "status", {"extraNodeAllocatableResources": [{}]}, "status.extraNodeAllocatableResources"),
+        (
+            "Pod",
+            "status",
+            {"nodeAllocatableResourceClaimStatuses": [{}]},
+            "status.nodeAllocatableResourceClaimStatuses",
+        ),
+        ("Pod", "status", {"acme": {"cpu": "3"}}, "status.acme"),
+        ("Pod", "spec", {"acmeResources": {"cpu": "3"}}, "spec.acmeResources"),
+        ("Node", "status", {"acme": {"cpu": "3"}}, "status.acme"),
+        ("Pod", "status", {"conditions": [{"type": "Ready", "status": "True", "acme": 1}]}, None),
+        ("Pod", "status", {"extraNodeAllocatableResources": []}, None),
+    ],
+)
+def test_unknown_field_that_may_hold_a_nodes_resources_is_a_condition(kind, part, fields, name):
+    [node], running = nodes(a1x=4), pods("old", 2, nodeName="a1x")
+    for item in (node, *running):
+        item["metadata"] |= {"uid": item["metadata"]["name"], "resourceVersion": "1"}
+        item.setdefault("status", {"phase": "Running"})
+    (node if kind == "Node" else running[1])[part] |= fields
+    causes = (f"not modelled: the {kind} field {name}",) if name else ()
+    assert placed_count([node, *running, *pods("new", 1)], causes) == 1

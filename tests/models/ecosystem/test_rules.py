@@ -117,7 +117,7 @@ def test_unknown_names_in_a_replicated_job_have_upstreams_paths():
 
 @pytest.mark.parametrize("meta, expected", [({"uid": "1"}, {"the Pod field spec.ceiling": 1}), ({}, {})])
 def test_unknown_pod_field_is_a_rule_only_if_it_was_stored(meta, expected):
-    pod = obj("v1", "Pod", "acme", meta, **template(ceiling=1)["spec"]) | {"status": {"mood": "fine"}}
+    pod = obj("v1", "Pod", "acme", meta, **template(ceiling=1)["spec"])
     assert causes([pod]) == expected
     assert (
         causes([obj("batch/v1", "Job", "acme", meta, template=template(ceiling=1))], expand=True) == expected

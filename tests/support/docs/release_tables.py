@@ -33,6 +33,7 @@ RULES = {
     "pool_faults_are_local": "`All` skips the nodes of an incomplete or invalid pool",
     "empty_label_is_domain": "an empty label value is a topology domain for groups",
     "samples_placements": "a group takes its nominated placement, and scores only some others",
+    "members_outrank_pods": "a group's member is a more important victim than a standalone pod",
     "ranks_by_victims": "a preempting group prefers nodes with cheap victims",
     "max_tree_levels": "most levels of a tree of groups",
     "validates_policies": "the policies within a group or tree must agree",
