@@ -19,7 +19,10 @@ from ...models.lifecycle.owners import with_status
 from ..generators import objects
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from ...models.kubernetes.node import Node
+    from ...models.kubernetes.pod import Pod
     from ...models.snapshot import Snapshot
 
 KAI: Final = "kai"
@@ -75,6 +78,10 @@ def with_cards(snapshot: Snapshot) -> Snapshot:
     nodes_with_slices = {
         item.spec.node_name for item in snapshot.resource_slices if item.spec.driver in drivers
     }
+    initialised: dict[str, list[Pod]] = {}
+    for pod in snapshot.pods:
+        if pod.spec.init_containers and pod.spec.node_name:
+            initialised.setdefault(pod.spec.node_name, []).append(pod)
     nodes, slices = list(snapshot.nodes), []
     for n, node in enumerate(nodes):
         system, cards = cards_of(node, snapshot.name)
@@ -84,7 +91,7 @@ def with_cards(snapshot: Snapshot) -> Snapshot:
         raw = objects.resource_slice(f"{node.name}-cards", node.name, driver_of(system), devices=devices)
         slices.append(ResourceSlice.model_validate(raw))
         _, all_cards = _all_cards(node, snapshot.name)
-        nodes[n] = _with_totals(node, system, all_cards)
+        nodes[n] = _with_totals(node, system, all_cards, initialised.get(node.name, ()))
     return replace(snapshot, nodes=tuple(nodes), resource_slices=(*snapshot.resource_slices, *slices))
 
 
@@ -105,11 +112,12 @@ def _device(number: int, card: Card) -> dict[str, Any]:
     }
 
 
-def _with_totals(node: Node, system: str, cards: list[Card]) -> Node:
+def _with_totals(node: Node, system: str, cards: list[Card], initialised: Iterable[Pod]) -> Node:
     """Add the device plugin's resources to a node's allocatable, as totals over its cards.
 
     Only the plugin's scheduler extender knows them. The totals never reject a pod that fits the cards.
     They include unhealthy cards, because the requests of the pods on those count against them.
+    So do the requests of the init containers of some `initialised` pods, even after these have ended.
     """
     plugin = next((item for item in gpu_sharing.PLUGINS if item.name == system), None)
     if plugin is None:
@@ -119,5 +127,8 @@ def _with_totals(node: Node, system: str, cards: list[Card]) -> Node:
         plugin.cores: sum(card.cores for card in cards),
         plugin.percentage: 100 * len(cards),
     }
+    for container in (container for pod in initialised for container in pod.spec.init_containers):
+        amounts = in_units(container.resources.limits | container.resources.requests)
+        totals = {name: total + amounts.get(name, 0) for name, total in totals.items()}
     allocatable = node.status.allocatable | {name: parse_quantity(total) for name, total in totals.items()}
     return with_status(node, allocatable=allocatable)

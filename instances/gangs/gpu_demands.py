@@ -1,6 +1,6 @@
 """Read the GPU shares that a pod requests from KAI, HAMi or Volcano, for `gpu_shares` to translate.
 
-A *card* is one physical GPU. KAI reads annotations; the device plugins of the others read resources.
+A *card* is one physical GPU. KAI reads annotations; for the others, see `container_shares`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 from ...models.kubernetes import gpu_sharing
 from ...models.kubernetes.quantity import parse_quantity
-from ...models.kubernetes.requests import in_units, pod_requests
+from ...models.kubernetes.requests import pod_requests
 from .translation import annotation_or_label
 
 if TYPE_CHECKING:
@@ -38,6 +38,11 @@ class Share(NamedTuple):
     def is_whole(self) -> bool:
         """Whether it asks for entire cards, without an amount of memory or cores."""
         return not self.memory and self.fraction == 1 and not self.cores
+
+    @property
+    def held_cores(self) -> int:
+        """Its cores under HAMi, whose webhook gives all of them to a request for whole cards."""
+        return 100 if self.is_whole else self.cores
 
     def memory_of(self, card_memory: int) -> int:
         """Return the MiB that the share takes from a card of this size."""
@@ -94,18 +99,3 @@ def whole_cards(pod: Pod) -> list[Share]:
     """Return a pod's request for whole GPUs. One too large for a claim stays a plain resource request."""
     cards = pod_requests(pod).get(gpu_sharing.GPU, 0)
     return [Share(cards)] if 0 < cards <= _MAX_CARDS else []
-
-
-def plugin_shares(plugin: gpu_sharing.Plugin, pod: Pod) -> list[Share]:
-    """Return the share of each container. A container that specifies no memory gets the whole card's."""
-    shares = []
-    for container in pod.spec.containers:
-        amounts = in_units(container.resources.limits | container.resources.requests)
-        memory, percentage, cores = (
-            amounts.get(n, 0) for n in (plugin.memory, plugin.percentage, plugin.cores)
-        )
-        default_cards = 1 if memory or percentage or cores else 0
-        cards = amounts.get(plugin.card_count) or default_cards
-        if cards:
-            shares.append(Share(cards, memory, Fraction(min(percentage or 100, 100), 100), min(cores, 100)))
-    return shares

@@ -29,10 +29,16 @@ from ..generators.objects import (
     allocated_status,
     node_selector,
 )
+from .container_shares import (
+    current_holdings,
+    has_released_init_shares,
+    has_sidecar_beside_shares,
+    plugin_demand,
+)
 from .gpu_cards import KAI, cards_of, device_class, driver_of, with_cards
-from .gpu_demands import Share, kai_fraction, plugin_shares, whole_cards
+from .gpu_demands import Share, kai_fraction, whole_cards
 from .hami_quotas import add_namespace_quotas
-from .translation import Translation, annotation_or_label
+from .translation import Translation
 
 if TYPE_CHECKING:
     from ...models.kubernetes.pod import Pod
@@ -133,13 +139,9 @@ def _report_skipped_webhook(translation: Translation, pods: list[Pod]) -> None:
         translation.caveat(f"not modelled: GPU pods with {key}: {value}, which bypass HAMi", skipped)
 
 
-def _holdings(pod: Pod) -> list[gpu_sharing.Holding]:
-    return gpu_sharing.read_holdings(annotation_or_label(pod, HAMI.allocated, VOLCANO.allocated))
-
-
 def _card_names(pod: Pod) -> list[str]:
     """Return the cards that a pod's annotations, or else KAI's labels, name."""
-    if holdings := _holdings(pod):
+    if holdings := current_holdings(pod):
         return [item.card for item in holdings]
     return [value for key, value in pod.metadata.labels.items() if key.startswith(gpu_sharing.KAI_CARD)]
 
@@ -176,9 +178,11 @@ class _ClaimBuilder:
         """Return the system that serves a pod, and its shares."""
         if fraction := kai_fraction(self._translation, pod):
             return KAI, [fraction]
-        if VOLCANO.name in self._systems and (shares := plugin_shares(VOLCANO, pod)):
+        if VOLCANO.name in self._systems and (shares := plugin_demand(VOLCANO, pod).lasting):
             return VOLCANO.name, shares
-        if HAMI.name in self._systems and (shares := plugin_shares(HAMI, pod)):
+        if HAMI.name in self._systems and (
+            shares := plugin_demand(HAMI, pod).peak(self.card_sizes[HAMI.name])
+        ):
             # HAMi and KAI both read nvidia.com/gpu, so a request for whole cards could be for either.
             if pod.spec.node_name:
                 is_hami = self._nodes.get(pod.spec.node_name, _NO_CARDS).system == HAMI.name
@@ -222,10 +226,23 @@ class _ClaimBuilder:
             translation.caveat("not modelled: the MIG geometries of shared GPUs", [pod])
         if system in self._systems_with_scaled_cores and any(share.cores == 100 for share in shares):
             translation.caveat("not modelled: exclusive use of GPUs whose cores are scaled", [pod], "placed")
+        if system == HAMI.name and pod.spec.init_containers:
+            self._report_init_containers(pod)
         if system != KAI and pod.spec.node_name:
             self._lowest_running_priority = min(self._lowest_running_priority, pod.priority)
         elif system != KAI:
             self._pending.append(pod)
+
+    def _report_init_containers(self, pod: Pod) -> None:
+        """Add a caveat if HAMi may count less for a pod's init containers than its claim has."""
+        if not plugin_demand(HAMI, pod).is_exact(self.card_sizes[HAMI.name]):
+            self._translation.caveat(
+                "approximated: init containers use the GPUs of one other container", [pod]
+            )
+        if has_sidecar_beside_shares(pod):
+            self._translation.caveat(
+                "approximated: HAMi may not add a sidecar's GPU share to the others", [pod]
+            )
 
     def template_of(self, pod: Pod) -> ResourceClaimTemplate | None:
         """Return the claim template for a pod's shares; None if it has none."""
@@ -291,9 +308,10 @@ class _ClaimBuilder:
         node = pod.spec.node_name or ""
         cards = self._nodes[node].cards
         # The pod lists its cards in the order of its shares. KAI's labels give names without holdings.
-        remaining = list(zip_longest(_card_names(pod), _holdings(pod)))
+        remaining = list(zip_longest(_card_names(pod), current_holdings(pod)))
         results: list[dict[str, Any]] = []
-        for k, share in enumerate(shares):
+        for position, share in enumerate(_held_shares(pod, system, shares)):
+            k = min(position, len(shares) - 1)  # an init container may hold cards beyond the pod's shares
             listed, remaining = remaining[: share.cards], remaining[share.cards :]
             healthy = [
                 (name, holding)
@@ -311,7 +329,7 @@ class _ClaimBuilder:
                 used_cards.append(card_index)
                 if system != KAI:
                     amounts["slots"] = self._take_slots(node, card_index, amounts["cores"])
-                size = f"/size-{cards[card_index].memory}" if self._depends_on_size(system, share) else ""
+                size = f"/size-{cards[card_index].memory}" if self._depends_on_size(system, shares[k]) else ""
                 results.append(
                     {
                         "request": f"share-{k}{size}",
@@ -365,6 +383,16 @@ class _ClaimBuilder:
             if self._used[node, k] + share.memory_of(cards[k].memory) <= cards[k].memory:
                 return k
         return candidates[0]  # no card has enough memory, so the first is overcommitted
+
+
+def _held_shares(pod: Pod, system: str, shares: list[Share]) -> list[Share]:
+    """Return the shares that a bound pod holds now. Init containers may make them differ from `shares`."""
+    demand = plugin_demand(HAMI, pod)
+    if system != HAMI.name or not demand.initial:
+        return shares
+    if pod.metadata.annotations.get(HAMI.allocated):
+        return [Share(1, item.memory, cores=item.cores) for item in current_holdings(pod)]
+    return demand.lasting if has_released_init_shares(pod) else shares
 
 
 def _amounts(system: str, share: Share, card_memory: int) -> dict[str, int]:

@@ -7,11 +7,11 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from ...models.kubernetes.gpu_sharing import HAMI, read_holdings
+from ...models.kubernetes.gpu_sharing import HAMI
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.queueing import UNQUEUED, Charge
 from ...models.quota_tree import Quota
-from .gpu_demands import plugin_shares
+from .container_shares import current_holdings, has_released_init_shares, plugin_demand
 from .translation import Translation
 
 
@@ -49,13 +49,13 @@ def add_namespace_quotas(translation: Translation, pods: Iterable[Pod], card_siz
 
 def _amounts(pod: Pod, quotas: Iterable[Quota], card_memory: int) -> tuple[tuple[str, int], ...]:
     """Return what a pod uses of each quota on cards of one size, by the quota's name."""
-    holdings = read_holdings(pod.metadata.annotations.get(HAMI.allocated, ""))
-    if holdings and pod.spec.node_name:
+    if pod.spec.node_name and pod.metadata.annotations.get(HAMI.allocated):
+        holdings = current_holdings(pod)
         memory, cores = sum(item.memory for item in holdings), sum(item.cores for item in holdings)
     else:
-        shares = plugin_shares(HAMI, pod)
+        demand = plugin_demand(HAMI, pod)
+        shares = demand.lasting if has_released_init_shares(pod) else demand.peak([card_memory])
         memory = sum(share.cards * share.memory_of(card_memory) for share in shares)
-        # The webhook gives all cores to a request for whole cards.
-        cores = sum(share.cards * (100 if share.is_whole else share.cores) for share in shares)
+        cores = sum(share.cards * share.held_cores for share in shares)
     usage = {HAMI.memory: memory, HAMI.cores: cores}
     return tuple((quota.name, usage[quota.resource]) for quota in quotas if usage[quota.resource])
