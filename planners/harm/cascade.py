@@ -12,6 +12,7 @@ from ...framework.cycle.pdb_tracker import PdbTracker
 from ...framework.cycle.runtime import framework_for
 from ...framework.state.state import State
 from ...models.eviction_limits import EvictionLimits
+from ...models.kubernetes.queueing import UNQUEUED
 from ...models.lifecycle.owners import Owners
 from ...models.lifecycle.pod_removal import fate_of
 from ...models.lifecycle.replacements import with_replacements
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
     from ...models.kubernetes.pod import Pod
     from ...models.progress import ProgressListener
+    from ...models.snapshot import Snapshot
     from .preemptions import Preemptions
 
 _MIN_CASCADE_SECONDS: Final = 1.0
@@ -43,7 +45,7 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
         if (pod.spec.node_name or pod.key in preemptions.placed) and pod.key not in victims
     )
     lowest = min((pod.priority for pod in remaining if not pod.is_terminal), default=0)
-    outranking = [pod for pod in evicted if pod.priority > lowest]
+    outranking = [pod for pod in evicted if _may_preempt(snapshot, pod) and pod.priority > lowest]
     owners = Owners(snapshot) if outranking else None
     # The fate "again" means that the pod's controller recreates it.
     keys = [pod.key for pod in outranking if owners and fate_of(pod, owners) == "again"]
@@ -55,6 +57,22 @@ def describe_cascade(preemptions: Preemptions, evicted: Sequence[Pod], deadline:
         with suppress(OutOfTime), deadline.enforced():
             preemption = _first_cascade(preemptions, keys, deadline.enforcing())
     return preemption
+
+
+def _may_preempt(snapshot: Snapshot, pod: Pod) -> bool:
+    """Whether kube-scheduler gets a victim's replacement, and may preempt for it.
+
+    A job that its queue evicts waits there again. Volcano and KAI schedule their pods themselves, and Kueue
+    assigns a topology's hosts only where there is free capacity.
+    """
+    job = snapshot.managed_jobs.get(pod.key)
+    is_requeued = bool((pod.spec.queueing or UNQUEUED).victim_class)
+    return not is_requeued and (job is None or job.system == "Coscheduling" or job.checks == "quota")
+
+
+def _own_priority(pod: Pod) -> int:
+    own = (pod.spec.queueing or UNQUEUED).pod_priority
+    return pod.priority if own is None else own
 
 
 def _first_cascade(preemptions: Preemptions, keys: Sequence[str], listener: ProgressListener) -> str:
@@ -70,7 +88,9 @@ def _first_cascade(preemptions: Preemptions, keys: Sequence[str], listener: Prog
         if cluster.pods[pod].scheduler not in cluster.profiles:
             continue
         cycle = schedule_one(framework_for(cluster, pod), state, pod, pdb_tracker)
-        if cycle.victims:
+        # A new job of a queue has that job's priority here, but kube-scheduler compares those of the pods.
+        priority = cluster.pods[pod].priority
+        if cycle.victims and all(_own_priority(cluster.pods[i].pod) < priority for i in cycle.victims):
             others = first_names(sorted(cluster.pods[i].key for i in cycle.victims))
             budget = ", violating a PodDisruptionBudget" if cycle.violations else ""
             return f"victim {victim_of[pod]} would preempt {others} in turn{budget}"
