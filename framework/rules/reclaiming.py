@@ -113,7 +113,8 @@ def excess_victims(cluster: Cluster, placed: Iterable[int], victims: Collection[
     if not limits:
         return {}
     usage, own_classes = initial_usage(cluster), classes_preempted_within(cluster, placed)
-    evicted, excess = set(victims), {}
+    evicted = set(victims)
+    excess: dict[int, str] = {}
     for limit in limits:
         reclaimed = [
             job

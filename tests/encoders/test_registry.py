@@ -37,6 +37,7 @@ SHARED_MODULES = {
     "problem",
     "skew_repair",
     "quota_rows",
+    "reclaim_rows",
     "terms",
     "tier_costs",
     "victim_classes",

@@ -5,6 +5,8 @@ from collections import Counter
 import pytest
 from support.applicable import require, retry_until_applicable
 from support.generators.quotas import tiny_quotas
+from support.generators.reclaiming import tiny_reclaims
+from support.oracle import valuation
 from support.oracle.exhaustive import best_plan
 from support.sweeps import few_or_all
 
@@ -41,3 +43,13 @@ def test_rounds_cover_binding_quotas_and_preemption():
         counts["binding"] += bool(quota_rows(problem))
         counts["evicting"] += bool(pods_leaving(best_plan(cluster).moves))
     assert min(counts.values()) >= 5, counts
+
+
+@pytest.mark.slow
+def test_limits_on_reclaiming_decide_some_rounds(monkeypatch):
+    clusters = [build_cluster(tiny_reclaims(seed)) for seed in range(40)]
+    limited = [best_plan(cluster).tiers for cluster in clusters]
+    monkeypatch.setattr(valuation, "reclaims_too_much", lambda *_: False)
+    assert (
+        sum(best_plan(cluster).tiers != tiers for cluster, tiers in zip(clusters, limited, strict=True)) >= 3
+    )
