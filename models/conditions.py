@@ -1,7 +1,7 @@
 """List the unmodelled rules, schedulers and controllers that could change whether a pod is placed.
 
 They become the `conditions` of a result, which mark its answer as conditional. A `Caveat` is one such cause,
-together with the verdict that it could overturn: `placed`, `pending` or `any`.
+together with the verdict that it could overturn: `placed`, `pending`, `preemption` or `any`.
 """
 
 from __future__ import annotations
@@ -59,7 +59,7 @@ def conditions_of(
     storage_gaps = [Caveat(gap.cause) for gap in open_gaps(snapshot, "storage")]
     volume_doubts, os_doubts = VolumeDoubts(snapshot), OsDoubts(snapshot)
     skipped_nodes = SkippedNodes(snapshot)
-    unplaced = []
+    unplaced, victims = [], list(victims)
     for pod, placed in verdicts:
         if not placed:
             unplaced.append(pod)
@@ -81,12 +81,12 @@ def conditions_of(
             caveats.append(Caveat(doubt, "placed"))
         if placed is not False and (doubt := skipped_nodes.cause(pod, nodes.get(pod.key) if nodes else None)):
             caveats.append(Caveat(doubt, "placed"))
-        actual_verdict = "placed" if placed else "pending"
+        affected = ("any", "placed" if placed else "pending", "preemption" if victims or not placed else "")
         for cause, affected_verdict in caveats:
-            if placed is None or affected_verdict in ("any", actual_verdict):
+            if placed is None or affected_verdict in affected:
                 pods_by_cause.setdefault(cause, {})[pod.key] = None
     pods_by_cause |= {item.cause: dict.fromkeys(item.pods) for item in claim_conditions(snapshot, unplaced)}
-    if victims := list(victims):
+    if victims:
         pods_by_cause |= {gap.cause: {} for gap in open_gaps(snapshot, "budgets")}
     for pod in victims:
         for name in (*rules.names(pod), *rules.budget_names(pod)):

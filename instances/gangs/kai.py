@@ -65,13 +65,19 @@ def translate(translation: Translation) -> None:
                 spec.queue or annotation_or_label(group, kai.QUEUE) or annotation_or_label(pods[0], kai.QUEUE)
             )
             running = sum(bool(pod.spec.node_name) for pod in pods)
-            spare = max(running - max(gang.min_pods, 1), 0)  # running pods beyond the minimum
-            job = KaiJob(queue, priority, pods, preemptible=preemptible, spare=spare)
+            job = KaiJob(queue, priority, pods, preemptible=preemptible, spare=_spare_pods(gang))
+            job.is_elastic = running > max(gang.min_pods, 1)
             if _is_within_preemption_delay(group, translation.snapshot.now):
                 job.may_preempt = False
                 translation.note("KAI evicts nothing for a group within its preemptionDelay", job.pending)
             jobs.append(job)
     translate_queues(translation, jobs)
+
+
+def _spare_pods(gang: Gang) -> list[Pod]:
+    """Return the last running pods of each subgroup that are beyond its minimum."""
+    running = [pod for pod in gang.pods if pod.spec.node_name]
+    return [*running[max(gang.minimum, 1) :], *chain.from_iterable(map(_spare_pods, gang.children))]
 
 
 def _level_labels(spec: kai.KaiGroupSpec, topologies: Mapping[str, TopologySpec]) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ from ...models.ecosystem.releases import installed_releases
 from ...models.kubernetes import kueue
 from ...models.kubernetes.gpu_sharing import SHARE_CLAIM
 from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue, WorkloadPriorityClass
-from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, Charge
+from ...models.kubernetes.queueing import ALL_PRIORITIES, NO_PRIORITY, UNQUEUED, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.managed_jobs import ManagedJob
 from ...models.quota_tree import QuotaUsage, quota_name
@@ -229,6 +229,7 @@ class KueueAdmission:
 
     def finish(self) -> None:
         """Add the quotas, charges and preemption rights."""
+        self._warn_of_other_quotas()
         flavors_of = cache(lambda node: self._flavors.names_on(self._nodes.get(node, {})))
         for entry in self._admitted:
             for item in entry.sets:
@@ -241,6 +242,23 @@ class KueueAdmission:
         self._warn_borrowers()
         self._allow_preemption()
         self._add_quotas()  # last, because it depends on which pods may be preempted
+
+    def _warn_of_other_quotas(self) -> None:
+        """Add a caveat if Kueue's charges replace those to a limited queue of Volcano or KAI."""
+        translation = self._translation
+        if not translation.quotas:
+            return
+        usage = QuotaUsage(translation.quotas)
+
+        def limits_of(pod: Pod) -> set[str]:
+            charges = (translation.current(pod).spec.queueing or UNQUEUED).charges
+            names = (name for choice in charges for charge in choice for name, _ in charge.amounts)
+            return {limited for name in names for limited, _ in usage.headrooms(name)}
+
+        pods = (pod for entry in (*self._admitted, *self._pending) for pod in entry.job.pods)
+        if dropped := set[str]().union(*map(limits_of, pods)):
+            text = "not modelled: the quota of Volcano or KAI for pods that Kueue admits"
+            translation.caveat(text, (pod for pod in translation.pods if dropped & limits_of(pod)), "placed")
 
     def _charge_pending(self) -> None:
         """Set the charges of all pending Workloads, in queue order."""
@@ -473,7 +491,7 @@ class KueueAdmission:
                     self._warn_early_preemption(entry)
             if any(victim.pending or not victim.running for victim in victims):
                 text = "not modelled: preemption of admitted Workloads whose pods are not all running"
-                self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "pending")
+                self._translation.caveat(text, (pod for job in jobs for pod in job.pods), "preemption")
             if any(victim.queue != jobs[0].queue for victim in victims):
                 reclaiming.setdefault(jobs[0].queue, []).extend(jobs)
         self._warn_joint_reclaiming(reclaiming)

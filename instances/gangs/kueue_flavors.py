@@ -20,7 +20,7 @@ from ...models.kubernetes.kueue_queues import ClusterQueue, LocalQueue
 from ...models.kubernetes.label_selectors import NodeSelectorRequirement
 from ...models.kubernetes.meta import ObjectMeta
 from ...models.kubernetes.node import Taint
-from ...models.kubernetes.pod import Pod
+from ...models.kubernetes.pod import Pod, Toleration
 from ...models.kubernetes.queueing import NO_FLAVOR
 from ...models.kubernetes.requests import pod_requests
 from ...models.managed_jobs import FitCheck
@@ -73,6 +73,7 @@ class Flavors:
         self._queues = translation.objects(ClusterQueue)
         self._local_queues = translation.objects(LocalQueue)
         self._overlaps: dict[tuple[str, str], bool] = {}
+        self._taints: dict[str, set[tuple[Taint, ...]]] = {}  # by flavor, those of each of its nodes
 
     @property
     def input_has_flavors(self) -> bool:
@@ -275,6 +276,11 @@ class Flavors:
         selector = offered.common_labels()
         terms = [self._requirements(flavor, selector) for flavor in specs]
         tolerations = [item for flavor in specs for item in flavor.tolerations]
+        if any(
+            self._needs_other_tolerations(flavor, tuple(tolerations), pods[0]) for flavor in offered.flavors
+        ):
+            text = "approximated: a pod gets the tolerations of all Kueue flavors that it may use"
+            self._translation.caveat(text, pods, "placed")
         origin = f"ResourceFlavor {', '.join(flavor.name for flavor in offered.flavors)}"
         imposed = [ImposedRule("nodeSelector", key, origin) for key in selector]
         for flavor, term in zip(specs, terms, strict=True) if all(terms) else ():
@@ -294,6 +300,25 @@ class Flavors:
                 tolerations=tuple(dict.fromkeys((*pod.spec.tolerations, *tolerations))),
                 affinity=affinity,
             )
+
+    def _needs_other_tolerations(
+        self, flavor: kueue.ResourceFlavor, tolerations: tuple[Toleration, ...], pod: Pod
+    ) -> bool:
+        """Whether a pod tolerates some node of a flavor only with other flavors' `tolerations`."""
+        own, gates = (*pod.spec.tolerations, *flavor.spec.tolerations), FeatureGates()
+        if set(tolerations) <= set(own):
+            return False
+        if flavor.name not in self._taints:
+            labels = flavor.spec.node_labels.items()
+            nodes = (
+                node for node in self._translation.snapshot.nodes if labels <= node.metadata.labels.items()
+            )
+            self._taints[flavor.name] = {node.spec.taints for node in nodes}
+        return any(
+            first_untolerated(taints, own, gates)
+            and not first_untolerated(taints, (*own, *tolerations), gates)
+            for taints in self._taints[flavor.name]
+        )
 
     def _requirements(
         self, flavor: kueue.ResourceFlavorSpec, common_labels: dict[str, str]

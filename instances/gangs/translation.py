@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 from itertools import count
-from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
 from ...models.errors import InputError
 from ...models.kubernetes.admission import PriorityClasses
@@ -28,7 +28,7 @@ from ...models.kubernetes.pod import (
     PodSchedulingGroup,
     PodTemplateSpec,
 )
-from ...models.kubernetes.queueing import UNQUEUED, Caveat, Queueing
+from ...models.kubernetes.queueing import UNQUEUED, AffectedVerdict, Caveat, Queueing
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.lifecycle.owners import stable_uid, with_metadata, with_spec, with_status
 from ...models.lifecycle.pod_factory import from_template, with_new_pods
@@ -162,9 +162,7 @@ class Translation:
         """Report something that affects these pods, if there are any."""
         self._notes[text].update(pod.key for pod in pods)
 
-    def caveat(
-        self, text: str, pods: Iterable[Pod], verdict: Literal["placed", "pending", "any"] = "any"
-    ) -> None:
+    def caveat(self, text: str, pods: Iterable[Pod], verdict: AffectedVerdict = "any") -> None:
         """Report an unmodelled rule that could overturn `verdict` for those of the pods that are pending."""
         pods, caveat = list(pods), Caveat(text, verdict)
         self.note(text, pods)

@@ -7,12 +7,16 @@ it uses of each quota. A *caveat* warns that an unmodelled rule could overturn a
 Source: volcano pkg/scheduler/plugins/{capacity,proportion}.
 """
 
+from typing import Final
+
 from ...models.kubernetes.queueing import NO_PRIORITY, UNQUEUED, Charge
 from ...models.kubernetes.requests import in_units, pod_requests
 from ...models.kubernetes.volcano import DEFAULT_QUEUE, VolcanoQueue
 from ...models.quota_tree import Quota, QuotaUsage, quota_name
 from .queued_jobs import QueuedJob, queue_parents
 from .translation import Translation
+
+_GPU_MEMORY: Final = "volcano.sh/gpu-memory"  # of the plugin gpushare, which preceded vGPU
 
 
 def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
@@ -60,6 +64,8 @@ def translate_queues(translation: Translation, jobs: list[QueuedJob]) -> None:
         if lowest_running.keys() - {job.queue} or lowest_running.get(job.queue, job.priority) < job.priority:
             text = "not modelled: Volcano's actions preempt and reclaim, which are off by default"
             translation.caveat(text, pending, "pending")
+        sharing = (pod for pod in pending if pod_requests(pod).get(_GPU_MEMORY))
+        translation.caveat(f"not modelled: {_GPU_MEMORY} must fit on one card of a node", sharing, "placed")
     _warn_of_parent_limits(translation, jobs)
 
 

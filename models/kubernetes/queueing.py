@@ -24,11 +24,15 @@ class Charge(NamedTuple):
     amounts: tuple[tuple[str, int], ...]
 
 
+AffectedVerdict = Literal["placed", "pending", "preemption", "any"]
+"""The verdict that a rule could overturn. `preemption` is `pending`, and also the choice of any victims."""
+
+
 class Caveat(NamedTuple):
     """A rule that is not modelled, and the verdict that it could overturn."""
 
     cause: str
-    verdict: Literal["placed", "pending", "any"] = "any"
+    verdict: AffectedVerdict = "any"
 
 
 class Queueing(KubeModel):
