@@ -87,7 +87,7 @@ SWEEPS = [
     (tiny_guards, DEFAULT, seeds(few=40, full=200)),
     (tiny_limits, DEFAULT, seeds(few=75, full=150)),
     (tiny_quotas, DEFAULT, seeds(few=40, full=600)),
-    (tiny_reclaims, DEFAULT, seeds(few=40, full=400)),
+    (tiny_reclaims, DEFAULT, seeds(few=20, full=200)),
     (tiny_reclaims, AS_LARGE_METERED, seeds(few=5, full=60, first=1000)),
     (tiny_volumes, DEFAULT, seeds(few=90, full=250)),
     (tiny_profiled, DEFAULT, seeds(few=40, full=80)),

@@ -51,5 +51,5 @@ def test_limits_on_reclaiming_decide_some_rounds(monkeypatch):
     limited = [best_plan(cluster).tiers for cluster in clusters]
     monkeypatch.setattr(valuation, "reclaims_too_much", lambda *_: False)
     assert (
-        sum(best_plan(cluster).tiers != tiers for cluster, tiers in zip(clusters, limited, strict=True)) >= 3
+        sum(best_plan(cluster).tiers != tiers for cluster, tiers in zip(clusters, limited, strict=True)) >= 5
     )

@@ -1,5 +1,6 @@
 """Kueue rounds in which one queue takes back the quota that others borrow."""
 
+from collections import Counter
 from random import Random
 
 from kubestow.instances.manifests import snapshot_of
@@ -28,17 +29,19 @@ def rack_job(name, queue_name, **options):
 
 def tiny_reclaims(seed):
     """Queues p and q of an inner cohort fill two racks. Queue r, and maybe p, has a pending job."""
-    rng = Random(seed)
+    rng, used = Random(seed), Counter()
     objects, cores = [*TOPOLOGY_FLAVOR], dict.fromkeys(("a1x", "a2x"), 0)
-    for k in range(rng.randint(3, 5)):
+    for k in range(rng.randint(4, 6)):
         on, cpu = rng.choices(list(cores), k=rng.choice((1, 1, 1, 2))), rng.randint(1, 2)
-        objects += running_job(f"run{k}", rng.choice("ppq"), on, cpu=cpu, priority=rng.choice((0, 0, 1)))
+        name = rng.choice("pppq")
+        used[name] += cpu * len(on)
+        objects += running_job(f"run{k}", name, on, cpu=cpu, priority=rng.choice((0, 0, 1)))
         for node in on:
             cores[node] += cpu
     objects += nodes(**{node: max(used, 1) for node, used in cores.items()})
     objects.append(kueue("Cohort", "inner", parentName="all"))
     for name in "pq":
-        nominal = rng.randint(0, 3)
+        nominal = max(used[name] - rng.randint(0, 3), 0)
         quota = (nominal, None, rng.choice([None, None, min(nominal, 1)]))
         policy = {"withinClusterQueue": "LowerPriority", "reclaimWithinCohort": rng.choice(["Never", "Any"])}
         objects += rack_queue(name, *quota, cohort="inner", **policy)
@@ -46,5 +49,19 @@ def tiny_reclaims(seed):
         "r", rng.randint(4, 9), cohort=rng.choice(["all", "all", "inner"]), reclaimWithinCohort="Any"
     )
     for k, name in enumerate(rng.choice(["r", "rr", "rp"])):
-        objects.append(rack_job(f"new{k}", name, count=rng.randint(1, 2), cpu=rng.randint(1, 2), priority=5))
+        objects.append(rack_job(f"new{k}", name, count=rng.randint(1, 2), cpu=rng.randint(2, 3), priority=5))
+    if seed % 3 == 0:
+        _count_pods_too(rng, objects)
     return snapshot_of(objects)
+
+
+def _count_pods_too(rng, objects):
+    """Give each queue a second quota, for its number of pods."""
+    for item in objects:
+        if item["kind"] == "ClusterQueue":
+            [group] = item["spec"]["resourceGroups"]
+            nominal = 9 if item["metadata"]["name"] == "r" else rng.randint(1, 4)
+            group["coveredResources"].append("pods")
+            group["flavors"][0]["resources"].append({"name": "pods", "nominalQuota": nominal})
+        elif item["kind"] == "Workload" and "status" in item:
+            item["status"]["admission"]["podSetAssignments"][0]["flavors"]["pods"] = "acme"
