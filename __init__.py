@@ -12,9 +12,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-# Absolute, because pytest also imports this file without a package if the checkout is named `kubestow-main`.
-from kubestow import _aliases
-
 if TYPE_CHECKING:
     from .api.advice import Advice
     from .api.builders.nodes import node
@@ -22,22 +19,7 @@ if TYPE_CHECKING:
     from .api.builders.policies import budget, composite, group, namespace, priority_class
     from .api.changes import consolidate, drain, provision, rebalance, suggest, what_if
     from .api.clusters import Cluster, cluster, generate, live, load
-    from .api.constraints import (
-        HintPlugin,
-        Placement,
-        PlacementGenerator,
-        PlacementScorer,
-        PlacementState,
-        PodGroupInfo,
-        ReservePlugin,
-        constraint,
-        on,
-        placement_plugin,
-        reserve_plugin,
-        score_plugin,
-        tier,
-    )
-    from .api.device_views import device_requests, devices, devices_after
+    from .api.constraints import constraint, placement_plugin, reserve_plugin, score_plugin, tier
     from .api.results import (
         Answer,
         Checked,
@@ -56,11 +38,15 @@ if TYPE_CHECKING:
     from .api.studies import Study
     from .api.study_results import Studied, StudiedFolder
     from .api.verification import check
+    from .framework.hints.base import HintPlugin
+    from .framework.hints.custom import on
+    from .framework.workload.interfaces import PlacementGenerator, PlacementScorer, PlacementState
+    from .framework.workload.placement import Placement, PodGroupInfo
     from .models.errors import KubestowError
+    from .planners.policies.device_views import device_requests, devices, devices_after
+    from .simulation.reserve import ReservePlugin
 
 __version__ = "0.7.0"
-
-_aliases.install()
 
 __all__ = [
     "Advice",
@@ -132,22 +118,7 @@ _EXPORTS = {
     "api.builders.policies": ("budget", "composite", "group", "namespace", "priority_class"),
     "api.changes": ("consolidate", "drain", "provision", "rebalance", "suggest", "what_if"),
     "api.clusters": ("Cluster", "cluster", "generate", "live", "load"),
-    "api.constraints": (
-        "HintPlugin",
-        "Placement",
-        "PlacementGenerator",
-        "PlacementScorer",
-        "PlacementState",
-        "PodGroupInfo",
-        "ReservePlugin",
-        "constraint",
-        "on",
-        "placement_plugin",
-        "reserve_plugin",
-        "score_plugin",
-        "tier",
-    ),
-    "api.device_views": ("device_requests", "devices", "devices_after"),
+    "api.constraints": ("constraint", "placement_plugin", "reserve_plugin", "score_plugin", "tier"),
     "api.results": (
         "Answer",
         "Checked",
@@ -166,7 +137,13 @@ _EXPORTS = {
     "api.studies": ("Study",),
     "api.study_results": ("Studied", "StudiedFolder"),
     "api.verification": ("check",),
+    "framework.hints.base": ("HintPlugin",),
+    "framework.hints.custom": ("on",),
+    "framework.workload.interfaces": ("PlacementGenerator", "PlacementScorer", "PlacementState"),
+    "framework.workload.placement": ("Placement", "PodGroupInfo"),
     "models.errors": ("KubestowError",),
+    "planners.policies.device_views": ("device_requests", "devices", "devices_after"),
+    "simulation.reserve": ("ReservePlugin",),
 }
 
 

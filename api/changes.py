@@ -202,8 +202,9 @@ def drain(
     from ..models.moves import MoveOptions
     from ..models.selector_text import parse_selector
     from ..planners.apply.execution import execution_in_time
-    from ..planners.disruption.moves.drain import DrainOptions, plan_drain
+    from ..planners.disruption.moves.drain import plan_drain
     from ..planners.disruption.moves.node_selection import chosen_nodes
+    from ..planners.disruption.moves.task import DrainOptions
     from ..planners.disruption.new_pods import with_new_pods_running
 
     if nodes is not None:

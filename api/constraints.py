@@ -21,7 +21,6 @@ from ..framework.definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER,
 from ..framework.definitions.registry import PluginEntry
 from ..framework.definitions.status import Code
 from ..framework.hints.base import HintError, HintPlugin, Registration
-from ..framework.hints.custom import on
 from ..framework.hints.registry import CUSTOM_HINTS
 from ..framework.plugins import FACTORIES, check_factories
 from ..framework.plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
@@ -32,7 +31,6 @@ from ..framework.workload.interfaces import (
     PlacementScorer,
     PlacementState,
 )
-from ..framework.workload.placement import Placement, PodGroupInfo
 from ..models import tiers
 from ..models.errors import ExtensionError
 from ..models.extensions import INHERITED, Extension, attributed, registered
@@ -50,21 +48,6 @@ if TYPE_CHECKING:
     from ..framework.index.podinfo import PodInfo
     from ..models.scoped import ScopedDict
 
-__all__ = [
-    "HintPlugin",
-    "Placement",
-    "PlacementGenerator",
-    "PlacementScorer",
-    "PlacementState",
-    "PodGroupInfo",
-    "ReservePlugin",
-    "constraint",
-    "on",
-    "placement_plugin",
-    "reserve_plugin",
-    "score_plugin",
-    "tier",
-]
 
 T = TypeVar("T")
 

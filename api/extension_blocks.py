@@ -1,4 +1,4 @@
-"""Extensions as values, for a `with` block or an operation's `extensions`. This module is internal."""
+"""Extensions as values, for a `with` block or an operation's `extensions`."""
 
 from __future__ import annotations
 

@@ -6,12 +6,9 @@ from typing import TYPE_CHECKING
 
 from ..models.snapshot import Snapshot
 from ..planners.policies import round_view
-from ..planners.policies.views import JobView, NodeView, PodView
 
 if TYPE_CHECKING:
     from .clusters import Instance
-
-__all__ = ["JobView", "NodeView", "PodView", "RoundView"]
 
 
 class RoundView(round_view.RoundView):

@@ -6,7 +6,7 @@ from typing import Any
 import numpy as np
 
 import kubestow as ks
-from kubestow.encoders import Context
+from kubestow.encoders.context import Context
 from kubestow.encoders.terms import Terms
 
 from .registry import BenchSpec, Column, register

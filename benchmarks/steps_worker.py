@@ -53,7 +53,7 @@ def main() -> None:
     stats = Stats(verified=True, admissible=outcome.admissible)
     plan = step("plan", lambda: build_plan(cluster, outcome, value, None, "greedy", stats))
     end = step("replay", lambda: replay(cluster, plan))
-    summary = import_module("kubestow.planners.diagnosis.pending.summary")
+    summary = import_module("kubestow.planners.causes.summary")
     step("root causes", lambda: summary.pending_causes(SolvedRound(plan, outcome, cluster, end)))
     if find_spec("kubestow.solver.preferences"):  # older releases have no such pass
         step("preferences", _preference_pass(problem, outcome))

@@ -40,12 +40,13 @@ from . import (
 )
 from .context import Context
 from .devices import dynamic_resources
-from .family import Family, Preference
 from .preferences import PREFERENCES
-from .problem import Problem
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
+
+    from .family import Family, Preference
+    from .problem import Problem
 
 _BUILT_IN = [
     scheduled.FAMILY,
@@ -68,8 +69,6 @@ _BUILT_IN = [
 ]
 ENCODERS = ScopedList(_BUILT_IN)
 """Every family, in the order in which they are encoded: a family may use variables of those before it."""
-
-__all__ = ["ENCODERS", "PREFERENCES", "Context", "Family", "Problem", "encode"]
 
 
 def encode(

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any, Literal, TypeVar
 import numpy as np
 
 from ..models.checkpoints import checkpoint, with_checkpoints
-from ..models.released_names import with_released_names
 from .linear import LOWEST, add_row
 from .terms import Goal, Terms
 
@@ -32,7 +31,6 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-@with_released_names
 class Context:
     """Variables of one CP-SAT model over one `Problem`."""
 

@@ -17,7 +17,6 @@ import numpy as np
 
 from ..framework.rules.victim_levels import charged_level
 from ..models.checkpoints import checkpoint
-from ..models.released_names import with_released_names
 from .label_groups import LabelGroups
 from .node_limits import LimitField, total_of
 
@@ -40,7 +39,6 @@ _SELECT_WORK = 4
 _LABEL_CLASSES_PER_WORK = 8
 
 
-@with_released_names
 @dataclass(eq=False)  # not frozen, because that slows the creation of thousands
 class PodClass:
     """Pending pods that are equivalent for every filter, score and objective. Do not modify it.
@@ -88,7 +86,6 @@ class PodClass:
         return min(self.size, total_of(vars(self)["limit"]))
 
 
-@with_released_names
 @dataclass(eq=False, slots=True)
 class VictimClass:
     """Evictable pods of one node with equal cost and usage. Do not modify it.
@@ -164,7 +161,6 @@ def by_node(victims: Iterable[VictimClass]) -> dict[int, tuple[VictimClass, ...]
     return {node: tuple(on_node) for node, on_node in grouped.items()}
 
 
-@with_released_names
 @dataclass(frozen=True, eq=False)
 class Problem:
     """The encoders' input: `cluster`, its initial `state`, the classes and the budgets.

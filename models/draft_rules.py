@@ -1,6 +1,6 @@
 """The rules of Kubernetes 1.38 that only a draft describes, and the verdicts that rest on them.
 
-kubestow follows these rules, but marks the verdicts as conditional. This module is internal.
+kubestow follows these rules, but marks the verdicts as conditional.
 
 Source: kubernetes/website, the draft post on workload-aware scheduling in 1.38.
 """

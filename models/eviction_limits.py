@@ -15,7 +15,6 @@ from typing import get_args
 from .errors import KubestowError
 from .kubernetes.label_selectors import CompiledSelector
 from .plan import Disruption, DisruptionLimits, Limits, Plan, Rights
-from .released_names import with_released_names
 from .selector_text import parse_selector
 from .validation.creation.names import label_name_error
 
@@ -90,7 +89,6 @@ class GreedyHarm:
         return GreedyHarm(frozenset(largest.items()), self.protected_victims | other.protected_victims)
 
 
-@with_released_names
 @dataclass(frozen=True)
 class EvictionLimits:
     """Limits on a round's evictions; falsy if they are the defaults.

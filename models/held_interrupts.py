@@ -1,4 +1,4 @@
-"""Hold Ctrl-C back until it reaches code that can keep its work. This module is internal."""
+"""Hold Ctrl-C back until it reaches code that can keep its work."""
 
 from __future__ import annotations
 

@@ -26,14 +26,14 @@ METHODS: Final[dict[str, str | None]] = {
 }
 """Each method, and the one whose results it needs."""
 
-_SUCCESSORS: Final = {"dive": "patterns"}
-"""The names of earlier releases, and the methods that do their work now."""
+_SYNONYMS: Final = {"dive": "patterns"}
+"""Second spellings, and the methods that they select."""
 
 
 def option_name(method: str) -> str:
     """Return the name that selects a method, given its name in a plan's statistics."""
     name = method.lower().replace(" ", "-")
-    return _SUCCESSORS.get(name, name)
+    return _SYNONYMS.get(name, name)
 
 
 def parse_methods(value: object) -> tuple[str, ...] | None:

@@ -23,7 +23,6 @@ from ..framework.index.caches import Dependency, invalidate
 from ..framework.index.cluster import Cluster
 from ..framework.index.matchers import CountClassMembers
 from ..framework.index.queue_order import queue_key
-from ..framework.index.taints import HARD_EFFECTS
 from ..framework.state.counters import Counters
 from ..framework.state.dirty_nodes import DirtyNodes
 from ..framework.state.nominations import Nominations
@@ -32,6 +31,7 @@ from ..models.kubernetes.base import KubeModel
 from ..models.kubernetes.config import PodTopologySpreadArgs
 from ..models.kubernetes.node import Node, Taint
 from ..models.kubernetes.requests import in_units
+from ..models.node_matching import HARD_EFFECTS
 from ..models.snapshot import Snapshot
 
 if TYPE_CHECKING:

@@ -1,7 +1,4 @@
-"""Run ordered lists of optional steps with one deadline. Each result is complete, or missing.
-
-This module is internal.
-"""
+"""Run ordered lists of optional steps with one deadline. Each result is complete, or missing."""
 
 from __future__ import annotations
 

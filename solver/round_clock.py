@@ -4,8 +4,6 @@ To *finish* a plan is to build and replay it. The other steps pass over the same
 in finishes, and the deadlines are counted back from the time limit:
 
     search │ polishing │ finish │ root causes, analyses │ printing │ limit
-
-This module is internal.
 """
 
 from __future__ import annotations

@@ -39,8 +39,7 @@ ALLOWED_IMPORTS = {
     "cli": {*PACKAGES, "__init__"},
     "entry": {"cli", "commands"},
     "__main__": {"entry"},
-    "__init__": {"api", "models", "_aliases"},
-    "_aliases": set(),
+    "__init__": {"api", "framework", "models", "planners", "simulation"},
 }
 """Allowed internal imports by package, besides itself. Each root module counts as a package."""
 
@@ -162,7 +161,7 @@ def test_errors_are_not_stripped_of_their_field():
 
 def test_only_the_tiers_module_parses_their_names():
     parsing = rf'LEVEL_TIER_PATTERN|\btier(\.name)?{TAKEN_APART}|"(weight|scheduled|violations|evicted)\["'
-    assert modules_matching(parsing) == ["_aliases", "models.tiers"]
+    assert modules_matching(parsing) == ["models.tiers"]
 
 
 def test_every_top_level_module_has_import_rule():
@@ -265,7 +264,7 @@ def test_manual_lists_the_code_that_verifiers_share_with_the_search():
         shared = {m for m in imports - known if not m.startswith(VERIFYING_CODE)}
         actual[verifier] = sorted("/".join(m.split(".")[-2:]) for m in shared)
         known |= shared
-    assert listed == actual, actual
+    assert listed == actual, str(actual)
 
 
 def test_recount_depends_only_on_models():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, TypeVar
 
 from ...models.kubernetes.meta import KubeObject
-from ...models.validation import read
+from ...models.validation.reading import read
 
 if TYPE_CHECKING:
     from .values import Document

@@ -152,7 +152,7 @@ class PlacementBuilder:
         term = {"topologyKey": key(name), "labelSelector": selector(labels)}
         return self._prefer("podAntiAffinity", {"weight": weight, "podAffinityTerm": term})
 
-    # The names in earlier releases.
+    # Second spellings.
     wish_nodes = prefer_nodes
     wish_beside = prefer_affinity
     wish_apart = prefer_anti

@@ -15,7 +15,7 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.scheduling import PriorityClass
 from ...models.snapshot import OBJECT_FIELDS, Snapshot
-from ...models.validation import read
+from ...models.validation.reading import read
 from ...reports.files.yaml_text import yaml_text
 from .nodes import NodeBuilder
 from .pods import PodBuilder

@@ -7,7 +7,8 @@ from typing import Any, Final
 import numpy as np
 
 import kubestow as ks
-from kubestow.encoders import Context, Family
+from kubestow.encoders.context import Context
+from kubestow.encoders.family import Family
 from kubestow.framework.definitions.arrays import Ints
 from kubestow.framework.definitions.status import Code
 from kubestow.framework.index.cluster import Cluster

@@ -32,7 +32,7 @@ from ..definitions.status import Status
 from ..index.caches import recently_used
 from ..loops.active import loops_for
 from ..loops.node_ranks import INFEASIBLE
-from ..plugins import LocalFilter, Plugin, Scope, ScorePlugin
+from ..plugins.base import LocalFilter, Plugin, Scope, ScorePlugin
 from ..state.dirty_nodes import NEVER, DirtyNodes
 from .load_cache import LoadCache, NodeResults, Points
 from .resource_ranking import ResourceRanking, resource_ranking

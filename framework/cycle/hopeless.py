@@ -10,7 +10,7 @@ import numpy as np
 
 from ...models.extensions import ACTIVE
 from ..dra.extended import device_backed_resources
-from ..plugins import Scope
+from ..plugins.base import Scope
 from ..plugins.node_resources_fit import any_shortage
 from .dry_runs import inputs_of
 

@@ -12,7 +12,7 @@ from ..plugins.node_resources_balanced_allocation import NodeResourcesBalancedAl
 from ..plugins.node_resources_fit import NodeResourcesFit
 
 if TYPE_CHECKING:
-    from ..plugins import LocalFilter, ScorePlugin
+    from ..plugins.base import LocalFilter, ScorePlugin
 
 _STRATEGIES: Final = {
     "LeastAllocated": node_ranks.LEAST_ALLOCATED,

@@ -28,7 +28,8 @@ from ..definitions.status import SUCCESS, Code, Status
 from ..dra.allocation_cache import ERROR, FITS
 from ..index.caches import Dependency, cached, recently_used
 from ..loops.active import loops_for
-from ..plugins import FACTORIES, FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
+from ..plugins import FACTORIES
+from ..plugins.base import FilterPlugin, Plugin, Scope, ScorePlugin, StaticFilter
 from ..plugins.dynamic_resources import NOTHING_FREED, DynamicResources, FreedClaim
 from ..plugins.lost_state import LostScore, without_pre_filter
 from ..plugins.node_affinity import NodeAffinity

@@ -12,7 +12,7 @@ import numpy as np
 from ..definitions.arrays import ArrayPool, Bools
 from ..definitions.plugin_reads import reads_only_node_rules
 from ..definitions.status import Status
-from ..plugins import FilterPlugin, StaticFilter
+from ..plugins.base import FilterPlugin, StaticFilter
 from ..plugins.node_affinity import NodeAffinity
 from .binding import Binding
 from .node_rules import node_rules_key

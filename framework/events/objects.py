@@ -11,7 +11,6 @@ from typing import Final, TypeVar, cast
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ...models.released_names import with_released_names
 from ..index.group_names import GroupName, group_name, parent_of
 
 T = TypeVar("T", bound=KubeObject)
@@ -22,7 +21,6 @@ _NO_PODS: Final[Mapping[str, Pod]] = MappingProxyType({})
 _NO_CHILDREN: Final[Mapping[tuple[str, str], PodGroup | CompositePodGroup]] = MappingProxyType({})
 
 
-@with_released_names
 class ObjectStore:
     """Objects by kind and key, pods by node and by group, and groups by parent.
 

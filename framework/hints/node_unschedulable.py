@@ -7,10 +7,10 @@ from typing import ClassVar, Final
 
 from ...models.kubernetes.node import Node, Taint
 from ...models.kubernetes.pod import Pod
+from ...models.node_matching import tolerates
 from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
-from ..index.taints import tolerates
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 CORDON: Final = "node.kubernetes.io/unschedulable"

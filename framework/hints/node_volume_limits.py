@@ -6,12 +6,13 @@ Source: kube-scheduler 1.34.1 plugins/nodevolumelimits/csi.go.
 from collections.abc import Hashable
 from typing import ClassVar
 
+from ...models.kubernetes.csi_migration import PLUGINS
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim, VolumeAttachment
 from ...models.kubernetes.volumes import Volume
 from ..definitions import names
 from ..events.events import Action, ClusterEvent, Resource
-from ..volumes.migration import PLUGINS, handle_of, plugin_of
+from ..volumes.migration import handle_of, plugin_of
 from .base import HintError, HintPlugin, QueueingHint, Registration, claim_of, held_a_node, queue, skip
 
 

@@ -8,10 +8,10 @@ from typing import ClassVar
 
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
+from ...models.node_matching import first_untolerated
 from ..definitions import names
 from ..events.changes import identity
 from ..events.events import Action, ClusterEvent, Resource
-from ..index.taints import first_untolerated
 from .base import HintPlugin, QueueingHint, Registration, queue, skip
 
 

@@ -21,7 +21,6 @@ from numpy.typing import NDArray
 from ...models.checkpoints import checkpoint
 from ...models.kubernetes.pod import Pod
 from ...models.progress import ProgressListener, ignore_progress
-from ...models.released_names import with_released_names
 from ...models.snapshot import Snapshot
 from ..definitions import names
 from ..definitions.arrays import ArrayPool, Bools, Ints
@@ -69,7 +68,6 @@ _EXACT_IN_64_BITS: Final = 2**55
 _PODS_PER_REPORT: Final = 1024
 
 
-@with_released_names
 class Cluster:
     """A snapshot with numbered nodes and pods, both in input order.
 

@@ -21,14 +21,12 @@ from ...models.kubernetes.requests import (
     running_scoring_requests,
     scoring_requests,
 )
-from ...models.released_names import with_released_names
 from .affinity import PodTerms
 from .ports import HostPort
 
 EARLIEST: Final = datetime.min.replace(tzinfo=UTC)
 
 
-@with_released_names
 @dataclass(slots=True, eq=False)
 class PodInfo:
     """A pod of the cluster; never changed once its cluster is built.

@@ -12,10 +12,7 @@ import numpy as np
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Taint
 from ...models.kubernetes.pod import Toleration
-from ...models.node_matching import COMPARING as COMPARING
-from ...models.node_matching import HARD_EFFECTS as HARD_EFFECTS
-from ...models.node_matching import first_untolerated as first_untolerated
-from ...models.node_matching import tolerates as tolerates
+from ...models.node_matching import tolerates
 
 if TYPE_CHECKING:
     from ..definitions.arrays import Ints

@@ -11,7 +11,7 @@ from ...models.scoped import ScopedDict
 from ..definitions import registry
 from ..definitions.default_plugins import FILTER, PLUGINS, PRE_FILTER, PRE_SCORE, SCORE
 from ..definitions.registry import RegistryError, by_name, check_matches
-from .base import FilterPlugin, LocalFilter, Plugin, Scope, ScorePlugin, StaticFilter
+from .base import FilterPlugin, Plugin, ScorePlugin
 from .dynamic_resources import DynamicResources
 from .image_locality import ImageLocality
 from .inter_pod_affinity import InterPodAffinity
@@ -28,18 +28,6 @@ from .taint_toleration import TaintToleration
 from .volume_binding import VolumeBinding
 from .volume_restrictions import VolumeRestrictions
 from .volume_zone import VolumeZone
-
-__all__ = [
-    "FACTORIES",
-    "FilterPlugin",
-    "LocalFilter",
-    "Plugin",
-    "Scope",
-    "ScorePlugin",
-    "StaticFilter",
-    "check_factories",
-]
-
 
 _BUILT_IN: Final[dict[str, type[Plugin]]] = by_name(
     "FACTORIES",

@@ -20,7 +20,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from ...models.kubernetes.config import PluginArgs
-from ...models.released_names import with_released_hooks
 from ..definitions.arrays import Bools, Ints
 from ..definitions.status import Code, Status
 from ..index.shortfalls import Shortfall
@@ -71,7 +70,6 @@ class NodeCapacity(NamedTuple):
     spare: Ints
 
 
-@with_released_hooks
 class Plugin:
     """A plugin of one profile."""
 
@@ -94,7 +92,6 @@ class Plugin:
         """Update cached results in place after hard taints or cordons of some nodes (int64[K]) change."""
 
 
-@with_released_hooks
 class FilterPlugin(Plugin):
     """A plugin that rejects nodes.
 
@@ -223,7 +220,6 @@ class FilterPlugin(Plugin):
         return Status(self.codes[verdict], self.name, self.reasons(fork, verdict))
 
 
-@with_released_hooks
 class LocalFilter(FilterPlugin):
     """A filter that depends only on one node and its pods."""
 
@@ -238,7 +234,6 @@ class LocalFilter(FilterPlugin):
         return self.filter_nodes(data, state, i, slice(None))
 
 
-@with_released_hooks
 class StaticFilter(FilterPlugin):
     """A filter that depends only on the pod spec and the Nodes; its data is the array of verdicts."""
 

@@ -9,10 +9,10 @@ from typing import ClassVar, Final
 import numpy as np
 
 from ...models.kubernetes.node import Taint
+from ...models.node_matching import tolerates
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..index.shortfalls import Shortfall
-from ..index.taints import tolerates
 from .base import StaticFilter, Verdicts
 
 REASON: Final = "node(s) were unschedulable"

@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 import numpy as np
 
+from ...models.node_matching import first_untolerated
 from ..definitions import names
 from ..definitions.arrays import Ints
 from ..index.caches import Dependency, cached
 from ..index.shortfalls import Shortfall, format_taint
-from ..index.taints import count_soft_untolerated, first_untolerated
+from ..index.taints import count_soft_untolerated
 from ..rules.tolerations import tolerated_mask
 from .base import ScorePlugin, StaticFilter, Verdicts, default_normalize
 

@@ -14,7 +14,6 @@ from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
-from ...models.released_names import with_released_names
 from ..definitions import names
 from ..events import events
 from ..events.changes import Audience, Occurrence, occurrences
@@ -26,7 +25,6 @@ from .queued_pod import QueuedPod
 from .scheduling_queue import SchedulingQueue
 
 
-@with_released_names
 class EventHandlers:
     """Updates the queue's object store and notifies the queue.
 

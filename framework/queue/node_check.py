@@ -11,10 +11,9 @@ from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.node import Node
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.requests import held_requests, in_units, pod_requests
-from ...models.node_matching import selects
+from ...models.node_matching import selects, tolerates
 from ..events.objects import ObjectStore
 from ..index.ports import conflict, host_ports
-from ..index.taints import tolerates
 
 
 def may_fit(pod: Pod, node: Node, objects: ObjectStore, gates: FeatureGates) -> bool:

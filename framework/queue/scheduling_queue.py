@@ -21,7 +21,6 @@ from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
 from ...models.kubernetes.kube_version import DEFAULT_KUBE_VERSION, KubeVersion
 from ...models.kubernetes.pod import Pod
-from ...models.released_names import with_released_names
 from ..definitions.arrays import Ints
 from ..definitions.profile import profiles_of
 from ..definitions.releases import release_of
@@ -64,7 +63,6 @@ class Popped:
     early: bool
 
 
-@with_released_names
 class SchedulingQueue:
     """All pods that wait to be scheduled.
 

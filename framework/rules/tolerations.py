@@ -6,10 +6,10 @@ Source: kube-scheduler 1.34.1 plugins/tainttoleration.
 import numpy as np
 
 from ...models.kubernetes.pod import Toleration
+from ...models.node_matching import first_untolerated
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from ..index.cluster import Cluster
-from ..index.taints import first_untolerated
 
 
 @cached(Dependency.NODES | Dependency.TAINTS)

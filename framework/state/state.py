@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any, Final
 import numpy as np
 
 from ...models.quota_tree import QuotaUsage
-from ...models.released_names import with_released_names
 from ..dra.state import ClaimState
 from ..index.caches import Dependency, cached
 from ..index.quota_charges import charges_on, is_charged
@@ -80,7 +79,6 @@ class QuotaState:
         return other
 
 
-@with_released_names
 class State:
     """Pods on nodes.
 

@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...models.kubernetes.csi_migration import PLUGINS
 from ...models.kubernetes.storage import CSINode, PersistentVolumeClaim
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached
-from .migration import PLUGINS, counts_on, handle_of, plugin_of
+from .migration import counts_on, handle_of, plugin_of
 from .pod_volumes import belongs_to, uses_of
 from .storage import storage_of
 

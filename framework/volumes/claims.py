@@ -11,11 +11,12 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models.kubernetes.annotations import SELECTED_NODE
+from ...models.kubernetes.csi_migration import PLUGINS
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..definitions.arrays import Bools
 from ..index.caches import Dependency, cached
 from .attachments import attachments_of
-from .migration import PLUGINS, announces, plugin_of, translated_affinity
+from .migration import announces, plugin_of, translated_affinity
 from .pod_volumes import ClaimUse, belongs_to, uses_of
 from .storage import is_bound, reachable, storage_of
 from .unbound_volumes import VolumeRequirements, requirements_of, unbound_volumes_of

@@ -11,7 +11,7 @@ import re
 from typing import Final
 
 from ...models.kubernetes.annotations import MIGRATED_PLUGINS
-from ...models.kubernetes.csi_migration import PLUGINS as PLUGINS
+from ...models.kubernetes.csi_migration import PLUGINS
 from ...models.kubernetes.label_selectors import (
     CompiledNodeSelector,
     CompiledTerm,

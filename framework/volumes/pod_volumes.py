@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
 
+from ...models.kubernetes.csi_migration import PLUGINS
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.storage import PersistentVolumeClaim
 from ..definitions.arrays import Bools, Ints
 from ..index.caches import Dependency, cached
 from .disks import Disk, disks
-from .migration import PLUGINS, handle_of, plugin_of
+from .migration import handle_of, plugin_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

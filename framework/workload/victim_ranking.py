@@ -1,4 +1,4 @@
-"""Rank nodes by their victims, for a group that preempts in kube-scheduler 1.38. This module is internal.
+"""Rank nodes by their victims, for a group that preempts in kube-scheduler 1.38.
 
 The group's pods are placed in a state without any of the possible victims, where all nodes look empty. Each
 pod therefore takes a feasible node of the lowest *cost*, and scores only break ties. A node's cost is that of

@@ -17,7 +17,7 @@ from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.meta import KubeObject
 from ...models.kubernetes.pod import Pod
-from ...models.validation import read
+from ...models.validation.reading import read
 from ..parsing.documents import as_utf8, read_documents
 from ..parsing.files import read_files
 from ..parsing.json_text import read_json

@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any, Final
 from ...models.inputs.purchases import PRICE_SCALE, Catalogue, GroupLimits, Offer, in_millionths
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.quantity import format_quantity
-from ...models.validation import read
+from ...models.validation.reading import read
 from ..parsing.field_reader import Section, non_negative_integer
 from ..parsing.objects import first_few
 from .labels import INSTANCE_TYPE, node_name

@@ -21,7 +21,7 @@ from ...models.kubernetes.karpenter import NODE_POOL, EC2NodeClass, NodePool, Po
 from ...models.kubernetes.node import ZONE, Node
 from ...models.kubernetes.requests import amount
 from ...models.snapshot import Snapshot
-from ...models.validation import read
+from ...models.validation.reading import read
 from ..notes.unmodelled import pending_pods, with_pod_count
 from ..parsing.objects import first_few
 from .labels import (

@@ -13,8 +13,9 @@ import orjson
 from ...models.kubernetes import resource_api as api
 from ...models.kubernetes.base import KubeModel, ParseCache, compact, copy_with, share_fields_sets
 from ...models.kubernetes.label_selectors import NodeSelector
-from ...models.validation import creation_errors, object_errors
+from ...models.validation import object_errors
 from ...models.validation.common import metadata_errors
+from ...models.validation.creation import creation_errors
 from ...models.validation.creation.devices import new_counter_set_errors, new_device_errors, new_slice_errors
 from ...models.validation.creation.metadata import new_metadata_errors
 from ...models.validation.creation.names import label_name_error

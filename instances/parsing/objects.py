@@ -31,7 +31,8 @@ from ...models.lifecycle.owners import OWNER_MODELS
 from ...models.name_patterns import NamePattern
 from ...models.notes import Note
 from ...models.progress import ProgressListener, ignore_progress
-from ...models.validation import ExceedsLimitError, check, check_new, read, title
+from ...models.validation import ExceedsLimitError, check, check_new, title
+from ...models.validation.reading import read
 from .device_objects import DeviceReader
 from .documents import read_documents
 from .evidence import Evidence

@@ -12,7 +12,8 @@ from ...models.kubernetes.kinds import find_kind
 from ...models.kubernetes.pod import Pod
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import with_status
-from ...models.validation import check, check_new, read
+from ...models.validation import check, check_new
+from ...models.validation.reading import read
 from .unmodelled_names import with_project_fields
 
 if TYPE_CHECKING:

@@ -12,7 +12,8 @@ from ...models.inputs.study_file import gates_as_text
 from ...models.kubernetes.base import parse_timestamp
 from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.features import FeatureGates
-from ...models.validation import check, read
+from ...models.validation import check
+from ...models.validation.reading import read
 from ..expand import EXPAND_HINT
 from ..parsing.documents import load_document
 from ..parsing.field_reader import REQUIRED, Section

@@ -12,7 +12,8 @@ from ...models.kubernetes.config import KubeSchedulerConfiguration
 from ...models.kubernetes.gpu_sharing import HAMI
 from ...models.kubernetes.kueue import ResourceFlavor
 from ...models.kubernetes.requests import pod_requests
-from ...models.validation import check, read
+from ...models.validation import check
+from ...models.validation.reading import read
 from ..gangs.gpu_cards import card_sizes, with_cards
 from ..gangs.gpu_shares import with_shares_for_card_sizes
 from ..gangs.hypernodes import with_tier_labels

@@ -24,7 +24,8 @@ from ...models.kubernetes.scheduling import CompositePodGroup, PodGroup
 from ...models.kubernetes.volcano import VolcanoJob
 from ...models.kubernetes.workload_kinds import KindTable
 from ...models.lifecycle.owners import Owners, as_pod_owner, with_replicas
-from ...models.validation import check, read, title
+from ...models.validation import check, title
+from ...models.validation.reading import read
 from ..parsing.unknown_fields import unknown_fields
 from ..parsing.unmodelled_names import with_project_fields
 from ..size_limits import desired_pods

@@ -13,7 +13,6 @@ from ..kubernetes.gpu_sharing import HAMI_CORDON
 from ..kubernetes.meta import ObjectMeta
 from ..kubernetes.node import ZONE, Node, NodeSpec, Taint
 from .node_states import ARCH, OS, issue_of_taint, role_of
-from .node_states import is_control_plane as is_control_plane
 from .owners import with_spec
 
 HOST: Final = "kubernetes.io/hostname"

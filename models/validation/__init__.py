@@ -25,11 +25,11 @@ from .controllers import (
 )
 from .creation import creation_errors
 from .custom import custom_workload_errors, kueue_quota_errors, kueue_workload_errors, volcano_job_errors
-from .faults import FieldError, FieldErrors, LimitError
+from .faults import FieldErrors, LimitError
 from .node import node_errors
 from .pod import pod_errors
 from .policy import budget_errors
-from .reading import describe, read, versioned_path
+from .reading import versioned_path
 from .resource_api import (
     claim_errors,
     claim_template_errors,
@@ -46,22 +46,6 @@ from .storage import (
     storage_capacity_errors,
     storage_class_errors,
 )
-
-__all__ = [
-    "RULES",
-    "ExceedsLimitError",
-    "Fault",
-    "FieldError",
-    "check",
-    "check_new",
-    "creation_errors",
-    "creation_faults",
-    "describe",
-    "faults",
-    "object_errors",
-    "read",
-    "title",
-]
 
 
 class ExceedsLimitError(InputError):
@@ -147,9 +131,3 @@ def check(item: KubeObject | KubeSchedulerConfiguration, file: str, *, stored: b
             continue
         error_type = ExceedsLimitError if isinstance(error, LimitError) else InputError
         raise error_type(file, title(item), versioned_path(item, error.field), error.message)
-
-
-# Public names of earlier releases.
-Fault = FieldError
-faults = object_errors
-creation_faults = creation_errors

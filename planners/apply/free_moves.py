@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ...framework.cycle.runtime import framework_for
-from ...framework.index.taints import tolerates
 from ...framework.state.moves import Bind
 from ...framework.state.state import State
 from ...models.lifecycle.node_factory import CORDON_TAINT
+from ...models.node_matching import tolerates
 from .dependencies import counted_classes, has_ordering_rules, matched_classes
 
 if TYPE_CHECKING:

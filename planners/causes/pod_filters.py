@@ -9,7 +9,8 @@ import numpy as np
 from ...framework.cycle.runtime import framework_for
 from ...framework.definitions import names
 from ...framework.index.caches import Dependency, cached
-from ...framework.plugins import FACTORIES, StaticFilter
+from ...framework.plugins import FACTORIES
+from ...framework.plugins.base import StaticFilter
 from .claims import tie_of
 
 if TYPE_CHECKING:
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from ...framework.definitions.arrays import Bools
     from ...framework.index.cluster import Cluster
     from ...framework.index.shortfalls import Shortfall
-    from ...framework.plugins import FilterPlugin
+    from ...framework.plugins.base import FilterPlugin
     from ...framework.state.state import State
 
 TAINT_FILTERS: Final = (names.NODE_UNSCHEDULABLE, names.TAINT_TOLERATION)

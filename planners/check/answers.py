@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.snapshot import Snapshot
     from ...solver.plans.outcome import Outcome
-    from ..diagnosis.why.reasons import Reason, Subject
+    from ..diagnosis.why.reasons.base import Reason, Subject
 
 
 # The fields of an answer, and of its `tier`, that come without evidence.

@@ -35,7 +35,8 @@ from ...solver.plans.role_errors import binding_errors
 from ...solver.steering.run import is_steered_run
 from ..certificates.verifier import Verifier
 from ..diagnosis.why.counting import core_by_counting
-from ..diagnosis.why.reasons import Subject, reasons_of
+from ..diagnosis.why.reasons import reasons_of
+from ..diagnosis.why.reasons.base import Subject
 from .answers import Finding
 
 if TYPE_CHECKING:

@@ -1,8 +1,6 @@
 """The steps of `solve` and `compare` after the replay: analyses of the best plan, and its final bounds.
 
 The analyses are optional. One that misses the time limit is absent from the answer, and a note says so.
-
-This module is internal.
 """
 
 from __future__ import annotations

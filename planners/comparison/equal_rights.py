@@ -1,7 +1,4 @@
-"""Find a plan with only kube-scheduler's preemptions, to compare with an optimum that makes others.
-
-This module is internal.
-"""
+"""Find a plan with only kube-scheduler's preemptions, to compare with an optimum that makes others."""
 
 from __future__ import annotations
 

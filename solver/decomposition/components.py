@@ -18,8 +18,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...encoders import ENCODERS, PREFERENCES
+from ...encoders import ENCODERS
 from ...encoders.family import Tie
+from ...encoders.preferences import PREFERENCES
 from ...models.checkpoints import with_checkpoints
 from ..ordering.components import relations_of
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
-from ...encoders import Context, Problem, encode
+from ...encoders import encode
 from ...encoders.devices.variables import device_variables
 from ...encoders.linear import HIGHEST, LOWEST, add_row
 from ...encoders.terms import Goal, Terms
@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
     from ortools.sat.python import cp_model
 
+    from ...encoders.context import Context
+    from ...encoders.problem import Problem
     from ..backends.sparse_rows import Ints
     from ..options import SolveOptions
     from .solution import Component, Solution

@@ -1,7 +1,4 @@
-"""Verify a plan's bindings and nominations, without the code that derives them (`roles`).
-
-This module is internal.
-"""
+"""Verify a plan's bindings and nominations, without the code that derives them (`roles`)."""
 
 from __future__ import annotations
 

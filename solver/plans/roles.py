@@ -2,8 +2,6 @@
 
 Applied alone and in order, with every victim still running, the bindings pass all filters and the rules of
 their groups. The other steps remain possible after them. Source: docs/model.md, "Bindings and nominations".
-
-This module is internal.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Improve a steered run one priority, or *level*, at a time. A trial repeats only the cycles of that level.
-
-This module is internal.
-"""
+"""Improve a steered run one priority, or *level*, at a time. A trial repeats only that level's cycles."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Give early turns to *supporters*: the pending pods that the required affinity of a waiting pod needs.
 
 A supporter may have a lower priority, and its guide may have evicted for it although it fits elsewhere. Left
-to kube-scheduler, it would then bind in a domain in which it helps nobody. This module is internal.
+to kube-scheduler, it would then bind in a domain in which it helps nobody.
 """
 
 from __future__ import annotations

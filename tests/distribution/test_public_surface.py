@@ -1,26 +1,22 @@
-"""Flags, Python names, JSON fields, metrics and stored files of every release keep working.
+"""Flags, JSON fields, metrics and stored files of every release keep working.
 
 Each folder of data/compat was recorded with the release that it is named after. Do not regenerate them.
 `support.record_release` records a new one.
 """
 
-import inspect
 import json
 import re
-from enum import EnumType
 from pathlib import Path
 
 import pytest
 import yaml
 from click.testing import CliRunner
 from support.paths import ROOT
-from support.public_surface import SURFACES, fields, recorded, resolve, value_at
+from support.public_surface import SURFACES, fields, recorded, value_at
 from support.stored_files import RELEASES, copy_stored_files
 
 from kubestow import __version__
 from kubestow.cli import main
-
-VARIADIC = (inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD)
 
 
 def run(line, code=0):
@@ -72,26 +68,6 @@ def test_released_flags_are_accepted(name):
             )
         assert old.get("required") or not options[flag].required, flag
     assert {flag for flag, option in options.items() if option.required} <= dict(old_flags).keys()
-
-
-@pytest.mark.filterwarnings("ignore::pydantic.PydanticDeprecationWarning")
-@pytest.mark.parametrize("release", RELEASES)
-def test_released_names_and_parameters_exist(release):
-    for name, old_parameters in SURFACES[release]["python"].items():
-        target = resolve(name)
-        if old_parameters is None or isinstance(target, EnumType):  # Python defines an enum's signature
-            continue
-        parameters = inspect.signature(target).parameters
-        required_now = {
-            p.name for p in parameters.values() if p.default is p.empty and p.kind not in VARIADIC
-        }
-        required_before = {parameter for parameter, _kind, is_required in old_parameters if is_required}
-        assert required_now <= required_before, name
-        for position, (parameter, kind, _is_required) in enumerate(old_parameters):
-            assert parameter in parameters, name
-            if kind in ("POSITIONAL_ONLY", "POSITIONAL_OR_KEYWORD", "VAR_POSITIONAL"):
-                assert list(parameters).index(parameter) == position, name
-                assert parameters[parameter].kind.name == kind, name
 
 
 @pytest.mark.parametrize(

@@ -8,9 +8,11 @@ from support.docs.import_graph import graph, package_of
 
 import kubestow.encoders
 import kubestow.encoders.preferences
-from kubestow.encoders import ENCODERS, PREFERENCES
+from kubestow.encoders import ENCODERS
+from kubestow.encoders.preferences import PREFERENCES
 from kubestow.framework.definitions import names
-from kubestow.framework.plugins import FACTORIES, FilterPlugin, StaticFilter
+from kubestow.framework.plugins import FACTORIES
+from kubestow.framework.plugins.base import FilterPlugin, StaticFilter
 from kubestow.models.tiers import PREFERENCES as NAMES_OF_PREFERENCES
 
 # The modules of encoders/ that are shared code, not a constraint family.
@@ -78,9 +80,6 @@ ALLOWED_IMPORTS = {
     ("planners.packing.aggregate.coverage", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.dimensions", "encoders.moves"): "finds the pods that a class replaces",
     ("planners.packing.aggregate.relaxation", "encoders.moves"): "finds the pods that a class replaces",
-    ("api.legacy", "encoders.node_volume_limits"): "a function of an earlier release",
-    ("api.legacy", "encoders.devices.order"): "a function of an earlier release",
-    ("api.legacy", "encoders.volume_binding"): "a function of an earlier release",
     ("planners.packing.aggregate.pools", "encoders.topology_spread"): "groups pods by spread constraint",
     ("solver.arrays.capacities", "encoders.volume_binding"): "the local volumes that claims compete for",
     ("solver.arrays.counters", "encoders.volume_binding"): "keeps the users of an unbound claim together",
@@ -166,8 +165,9 @@ def test_only_registry_and_listed_modules_import_families():
 @pytest.mark.parametrize("module", ["solver.decomposition.components", "solver.ordering.components"])
 def test_decomposition_and_ordering_use_only_the_registry(module):
     assert {name for name in graph()[module] if name.startswith("framework")} == set()
-    assert {name for name in graph()[module] if name.startswith("encoders")} == {
+    assert {name for name in graph()[module] if name.startswith("encoders")} <= {
         "encoders",
         "encoders.family",
+        "encoders.preferences",
         "encoders.problem",
     }

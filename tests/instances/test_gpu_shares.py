@@ -8,6 +8,7 @@ from support.assertions.plans import SHORT_SOLVE_OPTIONS
 from support.builders.ecosystem import obj, placed_count, solve
 from support.builders.what_if import changed
 from support.releases import each_release  # noqa: F401
+from support.runners.drains import drain
 
 import kubestow
 from kubestow.api.notes import conditions_on
@@ -18,7 +19,7 @@ from kubestow.instances.writing import snapshot_json
 from kubestow.models.errors import InputError
 from kubestow.models.inputs.purchases import PRICE_SCALE
 from kubestow.models.kubernetes.gpu_sharing import GPU, HAMI, VOLCANO
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.solver.api import solve_round
 
 

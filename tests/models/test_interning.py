@@ -5,7 +5,7 @@ import pytest
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.base import ParseCache
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.validation import read
+from kubestow.models.validation.reading import read
 
 CONTAINER = {"name": "c", "image": "i", "resources": {"requests": {"cpu": "1"}}}
 SPEC = {

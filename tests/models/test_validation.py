@@ -4,8 +4,9 @@ import pytest
 
 from kubestow.models.errors import InputError
 from kubestow.models.kubernetes.kinds import CUSTOM_KINDS, KINDS
-from kubestow.models.validation import RULES, check, creation_errors, object_errors, read
-from kubestow.models.validation.creation import NEW_RULES
+from kubestow.models.validation import RULES, check, object_errors
+from kubestow.models.validation.creation import NEW_RULES, creation_errors
+from kubestow.models.validation.reading import read
 
 MAIN = {"containers": [{"name": "main"}]}
 

@@ -6,6 +6,7 @@ import numpy as np
 import pytest
 from support.builders.core import cluster, node, pod
 from support.generators.moves import moves_round
+from support.runners.drains import drain
 from support.runners.kernels import ensure_compiled
 from support.runners.rendering import rendered
 from support.runners.study import study
@@ -23,7 +24,7 @@ from kubestow.planners.capacity.consolidate.answer import consolidate
 from kubestow.planners.capacity.provision import search as provision_search
 from kubestow.planners.capacity.provision.answer import provision
 from kubestow.planners.check.moves import check_moves
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.planners.disruption.rebalance import api as rebalance_api
 from kubestow.planners.disruption.rebalance import final_passes, local_method
 from kubestow.planners.disruption.rebalance.api import rebalance

@@ -11,6 +11,7 @@ from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, group, node, pod
 from support.generators.consolidation import best_costs, costs_of, tiny_consolidation
 from support.generators.moves import moves_round
+from support.runners.drains import drain
 from support.runners.execution import with_execution
 from support.sweeps import seeds
 
@@ -34,8 +35,8 @@ from kubestow.planners.capacity.provision.sample import sample_offers
 from kubestow.planners.capacity.provision.tally import FirstFitPacker
 from kubestow.planners.capacity.provision.trial import ProvisioningProblem
 from kubestow.planners.disruption.moves import drain_search, emptying, replay
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.steps import steps_of
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.planners.disruption.rebalance import api, decoding, final_passes
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.reports.changes.consolidation import consolidation_report

@@ -5,9 +5,10 @@ from collections import Counter
 import pytest
 from support.generators.drains import drain_round
 from support.oracle.drains import DrainOracle
+from support.runners.drains import drain
 from support.sweeps import few_or_all
 
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.solver.options import SolveOptions
 
 

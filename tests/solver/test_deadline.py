@@ -14,6 +14,7 @@ from kubestow.models import tiers
 from kubestow.solver.api import SolveOptions, solve, solve_both, solve_greedy_round, solve_round
 from kubestow.solver.deadline import NEVER, Deadline, OutOfTime, monotonic, use_clock
 from kubestow.solver.decomposition import part_search, search
+from kubestow.solver.engines.shared_round import SharedRound
 from kubestow.solver.plans.greedy_baseline import greedy_outcome
 from kubestow.solver.search import result as search_result
 from kubestow.solver.search.exact import LinearRelaxation
@@ -135,7 +136,7 @@ def test_component_without_time_has_plan_and_class_bound(monkeypatch):
     index = build_cluster(pools(1))
     task = part_search.PartTask(index.pending, greedy_outcome(index)[0], seconds=-1.0, workers=1)
     monkeypatch.setattr(part_search, "MIN_SECONDS", 1e-9)
-    shared = part_search.SharedRound(index.snapshot, OPTIONS, [index])
+    shared = SharedRound(index.snapshot, OPTIONS, [index])
     result = part_search.search_part(shared, task, lambda _: None).result
     assert result.valuation.by_name()[tiers.scheduled(0)] == GREEDY_PLACES
     # A part's `trivial_bounds` are those known before its search, which include the classes' bounds.

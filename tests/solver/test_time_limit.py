@@ -15,8 +15,9 @@ from support.runners.search_params import cp_sat_not_first, set_search_parameter
 from support.sweeps import few_or_all
 
 import kubestow as ks
-from kubestow.encoders import Context, encode
+from kubestow.encoders import encode
 from kubestow.encoders.build import build_problem
+from kubestow.encoders.context import Context
 from kubestow.framework.build import build_cluster
 from kubestow.instances.generators.generated import deployments
 from kubestow.instances.manifests import snapshot_of

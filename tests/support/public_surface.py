@@ -1,16 +1,13 @@
-"""Read the public names and JSON fields of a release, in the form in which data/compat records them."""
+"""Read the flags, metrics and JSON fields of a release, in the form in which data/compat records them."""
 
 import json
-from importlib import import_module
 
 from support.stored_files import COMPAT, RELEASES
 
 SURFACES = {release: json.loads((COMPAT / release / "surface.json").read_text()) for release in RELEASES}
-"""What each release added to the earlier ones, or changed, in four sections:
+"""What each release added to the earlier ones, or changed, in three sections:
 
 commands    command name -> {"flags": [{"names", "value": whether it takes one, "choices", "required"}]}
-python      "module:attribute" -> [[parameter name, parameter kind, is required]], or null if only the
-            attribute's existence is recorded
 metrics     metric name -> {"type", "labels"}
 uses        [{"run": a command line, "fields": the paths in its JSON output, "values": {path: value}}];
             a use without "fields" only has to succeed. Each release repeats the uses of its own files
@@ -20,23 +17,6 @@ uses        [{"run": a command line, "fields": the paths in its JSON output, "va
 def recorded(section):
     """Return the names and records of one section of all releases."""
     return [item for surface in SURFACES.values() for item in surface[section].items()]
-
-
-def resolve(name):
-    """Return the object that a name such as "kubestow:Advice.to_dict" refers to; raise if it is gone.
-
-    A part that ends in "()" is a builder function, as in "kubestow:pod().anti". It is called with an
-    arbitrary name to get the builder.
-    """
-    module, _, path = name.partition(":")
-    target = import_module(module)
-    for part in path.split("."):
-        if part in getattr(target, "__dataclass_fields__", ()):
-            return None  # the field exists, but only instances are sure to have it as an attribute
-        target = getattr(target, part.removesuffix("()"))
-        if part.endswith("()"):
-            target = target("x")
-    return target
 
 
 def fields(value, path=""):

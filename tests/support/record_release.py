@@ -1,23 +1,21 @@
-"""Record the installed kubestow in data/compat: its stored files, and the names that no record has yet.
+"""Record the installed kubestow in data/compat: its stored files, and its new flags and fields.
 
 Usage: `PYTHONPATH=tests python -m support.record_release [FOLDER]`; the folder defaults to the version.
 """
 
-import inspect
 import json
 import re
 import shutil
 import subprocess
 import sys
 import tempfile
-from importlib import import_module
 from pathlib import Path
 
 import click
 
 import kubestow
 from kubestow.cli import main
-from support.public_surface import SURFACES, fields, recorded, resolve, value_at
+from support.public_surface import SURFACES, fields, recorded, value_at
 from support.stored_files import COMPAT
 
 ANSWERS = {
@@ -36,13 +34,6 @@ FOLDERS = {
     "study-done": "study study.yaml --into study-done --workers 1",
     "study-half": "study study.yaml --into study-half --rows csv --workers 1",
 }
-BUILDERS = ("pod", "node", "budget")
-ARGUMENT_TYPES = (
-    "kubestow.models.snapshot:Snapshot",
-    "kubestow.solver.options:SolveOptions",
-    "kubestow.models.moves:MoveOptions",
-    "kubestow.models.eviction_limits:EvictionLimits",
-)
 STABLE_FIELD = re.compile(r"((\[\])*\.(?!progress\b|methods\b)[a-z][A-Za-z]*)+")
 """A path without the name of an object, and outside the parts that depend on the course of a search."""
 
@@ -97,52 +88,6 @@ def new_commands():
             yield name, {"flags": new_flags}
 
 
-def members(target):
-    """Return the public attributes of a class, without those that it inherits from a library."""
-    owners = [base for base in target.__mro__ if base.__module__.startswith("kubestow")]
-    names = {name for base in owners for name in (*vars(base), *vars(base).get("__dataclass_fields__", ()))}
-    return sorted(name for name in names if not name.startswith(("_", "model_")))
-
-
-def public_names():
-    """Yield the names that docs/python.md calls public."""
-    for name in (*(f"kubestow:{name}" for name in kubestow.__all__), *ARGUMENT_TYPES):
-        yield name
-        if inspect.isclass(target := resolve(name)):
-            yield from (f"{name}.{member}" for member in members(target))
-    for builder in BUILDERS:
-        target = resolve(f"kubestow:{builder}()")
-        yield from (f"kubestow:{builder}().{member}" for member in members(type(target)))
-    root = Path(kubestow.__file__).parent
-    packages = [
-        path.parent for path in sorted(root.glob("*/__init__.py")) if path.parent.name != "benchmarks"
-    ]
-    for path in (path for package in packages for path in sorted(package.rglob("*.py"))):
-        if re.search(r"(?m)^__all__", path.read_text()):
-            module = ".".join(("kubestow", *path.relative_to(root).with_suffix("").parts))
-            module = module.removesuffix(".__init__")
-            yield from (f"{module}:{name}" for name in import_module(module).__all__)
-    for page in ("extend.md", "reference/plugin-inputs.md"):
-        for module, names in re.findall(
-            r"from (kubestow\S+) import (.+)", (root / "docs" / page).read_text()
-        ):
-            yield from (f"{module}:{name}" for name in names.split(", "))
-
-
-def parameters_of(name):
-    try:
-        parameters = inspect.signature(resolve(name)).parameters.values()
-    except (TypeError, ValueError):
-        return None
-    return [[p.name, p.kind.name, p.default is p.empty and "VAR" not in p.kind.name] for p in parameters]
-
-
-def new_names():
-    known = recorded("python")
-    records = {name: parameters_of(name) for name in (*public_names(), *dict(known))}
-    return {name: record for name, record in sorted(records.items()) if (name, record) not in known}
-
-
 def new_metrics(work):
     text = run("exporter --once snapshot.json.gz --workers 1 -q", work)
     for name, kind in re.findall(r"(?m)^# TYPE (kubestow_\w+) (\w+)", text):
@@ -188,7 +133,6 @@ def record(target):
         store_files(work, target)
         surface = {
             "commands": dict(new_commands()),
-            "python": new_names(),
             "metrics": dict(new_metrics(work)),
             "uses": list(uses(work)),
         }

@@ -16,7 +16,6 @@ import re2
 from . import network
 from .values import (
     Packed,
-    PackedVersion,
     is_quantity,
     is_version,
     pack_quantity,
@@ -238,6 +237,3 @@ def _attributes() -> list[Function]:
 def functions() -> list[Function]:
     """Return every overload."""
     return [*_quantities(), *_versions(), *_lists(), *_regex(), *_network(), *_attributes()]
-
-
-__all__ = ["Function", "Packed", "PackedVersion", "functions"]

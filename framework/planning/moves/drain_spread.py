@@ -17,10 +17,10 @@ from ....models.kubernetes.pod import Pod, TopologySpreadConstraint
 from ....models.lifecycle.node_factory import CORDON_TAINT
 from ....models.lifecycle.owners import with_spec
 from ....models.lifecycle.pod_factory import after_failed_attempt
+from ....models.node_matching import first_untolerated
 from ...cycle.runtime import framework_for
 from ...definitions import names
 from ...index.fallback import criteria_held, falls_back
-from ...index.taints import first_untolerated
 from ...rules.spread import SOFT, SpreadConstraint, count_matcher, eligible_nodes, hard_constraints
 
 if TYPE_CHECKING:

@@ -42,8 +42,6 @@ from .storage import (
     new_storage_class_errors,
 )
 
-__all__ = ["NEW_RULES", "creation_errors", "creation_faults"]
-
 NEW_RULES: dict[str, Callable[[Any], FieldErrors]] = {
     "Node": new_node_errors,
     "Pod": new_pod_errors,
@@ -82,7 +80,3 @@ def creation_errors(item: KubeObject) -> FieldErrors:
     rules = NEW_RULES.get(qualified_kind(item))
     if rules is not None:
         yield from rules(item)
-
-
-# The public name in earlier releases.
-creation_faults = creation_errors

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
-    from ..why.reasons import Reason, Subject
+    from ..why.reasons.base import Reason, Subject
     from .step import Step
 
 _BY_LABELS: Final = ("nodeSelector", "volumeReach")

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.deadline import Deadline
     from ....solver.plans.outcome import SolvedRound
-    from ..why.reasons import Reason
+    from ..why.reasons.base import Reason
 
 _COUNTED_PODS: Final = 2_000
 """The pods that counting may read for a finished plan. Each class reads all, so a larger round gets none."""

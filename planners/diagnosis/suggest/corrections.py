@@ -10,8 +10,7 @@ from ...causes.similar_labels import similar_labels
 from ..edits import REQUIRED, at, in_turn, on_item, on_specs, set_to
 
 if TYPE_CHECKING:
-    from ..why.reasons import Reason, Subject
-    from ..why.reasons.base import Lift
+    from ..why.reasons.base import Lift, Reason, Subject
 
 _EXPRESSIONS: Final = f"affinity.node_affinity.{REQUIRED}.node_selector_terms.match_expressions"
 

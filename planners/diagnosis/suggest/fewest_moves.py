@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from ....encoders.problem import Problem
     from ....models.plan import Plan
     from ....solver.options import SolveOptions
-    from ..why.reasons import Reason
+    from ..why.reasons.base import Reason
     from .step import Step
     from .trial import StepTrial, TrialRunner
 

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from ....solver.deadline import Deadline
     from ....solver.options import SolveOptions
     from ....solver.plans.outcome import SolvedRound
-    from ..why.reasons import Subject
+    from ..why.reasons.base import Subject
     from .step import Step
 
 _MAX_CAUSES: Final = 10

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from ....framework.index.podinfo import PodInfo
     from ....framework.rules.spread import SpreadConstraint
     from ....models.kubernetes.pod import Pod, TopologySpreadConstraint
-    from ..why.reasons import Reason
+    from ..why.reasons.base import Reason
     from .step import StepInputs
 
 _REVISION_LABEL: Final = "pod-template-hash"

@@ -70,7 +70,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.options import ProgressCallback, SolveOptions
     from ....solver.plans.outcome import SolvedRound
-    from ..why.reasons import Subject
+    from ..why.reasons.base import Subject
     from .suggest_options import SuggestOptions
     from .trial import StepTrial
 

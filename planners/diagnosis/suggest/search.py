@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from ....instances.gangs.quota_edits import Increase
-    from ..why.reasons import Reason
+    from ..why.reasons.base import Reason
     from .fewest_moves import FewestMoves
     from .step import Step
     from .trial import StepTrial, TrialRunner

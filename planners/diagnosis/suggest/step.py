@@ -26,8 +26,7 @@ if TYPE_CHECKING:
     from ....models.inputs.changes import Change
     from ....models.inputs.step_costs import StepCosts
     from ....models.snapshot import Snapshot
-    from ..why.reasons import Subject
-    from ..why.reasons.base import Lift
+    from ..why.reasons.base import Lift, Subject
 
 
 @dataclass(frozen=True, kw_only=True, eq=False)

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ....models.snapshot import Snapshot
     from ....solver.options import SolveOptions
     from .placeable import Placeability
-    from .reasons import Reason
+    from .reasons.base import Reason
 
 
 class Witness(NamedTuple):

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
     from ....framework.definitions.arrays import Bools, Ints
-    from .reasons import Reason, Subject
+    from .reasons.base import Reason, Subject
 
 
 EVICTION_KINDS = ("preemptionPolicy", "guard", "budget", "terminating")

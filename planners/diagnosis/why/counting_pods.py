@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from ....framework.definitions.arrays import Bools, Ints
     from ....framework.index.affinity import AffinityTerm
     from ....framework.index.cluster import Cluster
-    from .reasons import Reason, Subject
+    from .reasons.base import Reason, Subject
 
 
 class Exclusion(NamedTuple):

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
     from ....framework.definitions.arrays import Bools, Ints
     from .counting import FixedPods
-    from .reasons import Reason, Subject
+    from .reasons.base import Reason, Subject
 
 ANYWHERE = "(the whole cluster)"
 

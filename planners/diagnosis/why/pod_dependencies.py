@@ -18,7 +18,8 @@ from typing import TYPE_CHECKING
 
 from ....framework.definitions.names import BUILT_IN
 from ....framework.dra.extended import device_backed_resources
-from ....framework.plugins import FACTORIES, StaticFilter
+from ....framework.plugins import FACTORIES
+from ....framework.plugins.base import StaticFilter
 from ....framework.rules.groups import group_of
 from ....framework.rules.preemptor_priority import min_preemptor_priority
 from ....framework.rules.spread import hard_constraints, spread_matches

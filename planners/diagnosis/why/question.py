@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from ....solver.options import ProgressCallback
     from ...causes.facts import RootCause
     from .core import Core
-    from .reasons import Subject
+    from .reasons.base import Subject
 
 
 def why(

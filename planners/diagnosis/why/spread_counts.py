@@ -13,7 +13,7 @@ from ....framework.state.state import State
 
 if TYPE_CHECKING:
     from ....framework.index.cluster import Cluster
-    from .reasons import Reason, Subject
+    from .reasons.base import Reason, Subject
 
 
 def spread_counts_field(subject: Subject, reason: Reason) -> dict[str, Any]:

@@ -11,7 +11,7 @@ from ....framework.runs.pod_names import full_name
 from ....framework.state.state import State
 from ....models.errors import KubestowError
 from ...causes.root_cause import root_cause
-from .reasons import Subject
+from .reasons.base import Subject
 
 if TYPE_CHECKING:
     from collections.abc import Container

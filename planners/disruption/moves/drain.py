@@ -42,8 +42,6 @@ if TYPE_CHECKING:
 
     ExecutionOf = Callable[[Drain, Snapshot, MoveCluster, SolveOptions, Timetable], Execution | None]
 
-__all__ = ["DrainOptions", "drain"]  # noqa: F822 - `drain` is in `_aliases.py`
-
 
 def plan_drain(
     snapshot: Snapshot,

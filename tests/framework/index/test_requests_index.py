@@ -8,7 +8,7 @@ from kubestow.framework.index.podinfo import RequestsIndex
 from kubestow.models.kubernetes.base import ParseCache
 from kubestow.models.kubernetes.features import FeatureGates
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.validation import read
+from kubestow.models.validation.reading import read
 
 CPU = st.sampled_from(["1", "2", "500m"])
 

@@ -12,7 +12,7 @@ from kubestow.instances.parsing.unknown_fields import unknown_fields
 from kubestow.models.kubernetes.annotations import READ_ANNOTATIONS
 from kubestow.models.kubernetes.kinds import find_kind
 from kubestow.models.kubernetes.pod import Pod
-from kubestow.models.validation import read
+from kubestow.models.validation.reading import read
 
 META = {"name": "p", "namespace": "n"}
 

@@ -10,6 +10,7 @@ from support.builders.core import cluster, node, pod
 from support.generators.devices import tiny_devices
 from support.generators.rounds import tiny
 from support.generators.volumes import tiny_volumes
+from support.runners.drains import drain
 
 import kubestow as ks
 from kubestow.models.pending import PendingSummary
@@ -260,7 +261,7 @@ def test_planners_state_facts_and_results_have_their_words():
     [stated] = drain_module.plan_drain(snapshot, ["a"], drain_module.DrainOptions()).obstacles[0].causes
     assert (stated.fact.rule, stated.text) == ("oversized", "")
     for answer in (
-        drain_module.drain(snapshot, ["a"], drain_module.DrainOptions()),
+        drain(snapshot, ["a"], drain_module.DrainOptions()),
         ks.drain(snapshot, ["a"]).answer,
     ):
         assert (

@@ -11,13 +11,13 @@ import kubestow
 from kubestow.api.builders.nodes import NodeBuilder
 from kubestow.api.builders.pods import PodBuilder
 from kubestow.api.builders.policies import BudgetBuilder
-from kubestow.api.device_views import DeviceRequestView, DeviceView
 from kubestow.api.results import Result
-from kubestow.api.round_view import JobView, NodeView, PodView
 from kubestow.api.search import Search
 from kubestow.models.eviction_limits import EvictionLimits
 from kubestow.models.moves import MoveOptions
 from kubestow.models.snapshot import Snapshot
+from kubestow.planners.policies.device_views import DeviceRequestView, DeviceView
+from kubestow.planners.policies.views import JobView, NodeView, PodView
 from kubestow.solver.options import SolveOptions
 from support.paths import ROOT
 

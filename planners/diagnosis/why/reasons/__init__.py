@@ -11,14 +11,13 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from . import capacity, custom, devices, evictions, flavors, nodes, pods, queue, quotas, volumes
-from .base import Reason, Subject
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from .....models.snapshot import Snapshot
+    from .base import Reason, Subject
 
-__all__ = ["Reason", "Subject", "lifted", "reasons_of"]
 
 _MODULES = (evictions, custom, volumes, pods, devices, nodes, capacity, quotas, queue)
 

@@ -14,8 +14,6 @@ from functools import cached_property
 from hashlib import sha256
 from typing import TYPE_CHECKING, Any
 
-from .....models.released_names import with_released_names
-
 if TYPE_CHECKING:
     from .....framework.index.cluster import Cluster
     from .....framework.index.podinfo import PodInfo
@@ -104,7 +102,6 @@ class Reason:
         return self.kind, self.object, self.field, self.text
 
 
-@with_released_names
 @dataclass(frozen=True, eq=False)
 class Subject:
     """The subject of a question: one pod, or the pending members of a group.
@@ -161,8 +158,6 @@ class Subject:
         # Going backwards leaves the first pod of each class in the dictionary.
         by_class = {self._class_of(info): info for info in reversed(self.infos)}
         return tuple(by_class.values())[::-1]
-
-    kinds = representatives  # its name in release 0.2
 
     def _class_of(self, info: PodInfo) -> Hashable:
         return (info.cls, frozenset(info.labels.items())) if self.by_all_labels else info.cls

@@ -12,12 +12,11 @@ from typing import TYPE_CHECKING
 
 from .....framework.definitions import names
 from .....framework.index.shortfalls import format_condition
-from .....framework.index.taints import HARD_EFFECTS
 from .....instances.gangs.kueue_flavors import taint_text
 from .....models.kubernetes.label_selectors import requirement
 from .....models.kubernetes.node import Taint
 from .....models.kubernetes.pod import Toleration
-from .....models.node_matching import first_untolerated
+from .....models.node_matching import HARD_EFFECTS, first_untolerated
 from ...edits import REQUIRED, adding, at, dropping, dropping_keys, on_specs, set_to
 from .base import Reason, is_filtered_by, listed
 

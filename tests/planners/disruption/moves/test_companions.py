@@ -2,10 +2,11 @@
 
 import pytest
 from support.builders.what_if import cluster, meta, node, pod
+from support.runners.drains import drain
 
 from kubestow.planners.check.moves import check_drain
 from kubestow.planners.disruption.moves import companions
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.solver.options import SolveOptions
 
 

@@ -8,6 +8,7 @@ from support.builders.devices import claim, device_class, gpu, pod_with_claims, 
 from support.builders.movable_pods import move_cluster_of, parse_steps
 from support.builders.storage import claim as volume_claim
 from support.builders.storage import volume
+from support.runners.drains import drain
 
 from kubestow.framework.planning.depth_first import Verdict
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
@@ -15,13 +16,12 @@ from kubestow.models.lifecycle.budget_status import with_recounted_budgets
 from kubestow.models.moves import MoveOptions
 from kubestow.models.progress import ignore_progress
 from kubestow.models.results.drain import Shortage
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
 from kubestow.planners.disruption.moves.drain_steps import check_drained, drain_errors
 from kubestow.planners.disruption.moves.every_order import EveryOrder
 from kubestow.planners.disruption.moves.proofs import searched_obstacles
 from kubestow.planners.disruption.moves.replay import changes_of
 from kubestow.planners.disruption.moves.rounds import DrainSolver
-from kubestow.planners.disruption.moves.task import task_of
+from kubestow.planners.disruption.moves.task import DrainOptions, task_of
 from kubestow.solver.deadline import Deadline
 from kubestow.solver.options import SolveOptions
 from kubestow.solver.plans.replay import ReplayFailure

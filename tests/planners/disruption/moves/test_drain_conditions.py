@@ -2,9 +2,10 @@
 
 import pytest
 from support.builders.core import cluster, node, pod
+from support.runners.drains import drain
 
 from kubestow.models.kubernetes.policy import PodDisruptionBudget
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.solver.options import SolveOptions
 
 WEB = pod("v").label(app="web").owned().req(cpu="2").on("a")

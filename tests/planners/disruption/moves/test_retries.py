@@ -4,8 +4,9 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.lifecycle import cluster, replicas
 from support.builders.what_if import node, pod, workload
+from support.runners.drains import drain
 
-from kubestow.planners.disruption.moves.drain import DrainOptions, drain
+from kubestow.planners.disruption.moves.task import DrainOptions
 from kubestow.reports.changes.drain import drain_report
 
 
