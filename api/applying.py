@@ -6,13 +6,13 @@ from typing import Any, NamedTuple
 
 from rich.console import RenderableType
 
-from ..models.errors import KubestowError
+from ..models.errors import InputError, KubestowError
 from ..models.extensions import recorded_extensions
 from ..planners.apply.deferred import deferral, deferred_pods
 from ..planners.apply.move_reading import moves_in
 from ..planners.apply.move_script import move_script
 from ..planners.apply.operations import Steering, operations_of
-from ..planners.apply.reading import plan_in, read_answer
+from ..planners.apply.reading import plan_in, read_answer, require_unconditional
 from ..planners.apply.requests import requests_of
 from ..planners.apply.script import script_of
 from ..reports.rounds.apply import apply_report, operations_report
@@ -23,34 +23,41 @@ from .notes import recorded_conditions
 class Steps(NamedTuple):
     """The steps that apply a result, in each output form of `apply-plan`.
 
-    `report` and `script` build their output when called. `unchecked` is set if the plan has no preconditions,
-    so that its script cannot check that the nodes are still as planned.
+    `report` and `script` build their output when called.
     """
 
     documents: list[Mapping[str, Any]]
     report: Callable[[], RenderableType]
     script: Callable[[], str]
     warning: str = ""
-    unchecked: bool = False
-    conditions: tuple[str, ...] = ()
     extensions: tuple[str, ...] = ()
 
 
-def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes: Mapping[str, str]) -> Steps:
+def steps_of(
+    path: str,
+    scheduler: str | None,
+    steering: Steering | None,
+    nodes: Mapping[str, str],
+    *,
+    bypass_pdbs: bool = False,
+    accept_conditions: bool = False,
+) -> Steps:
     """Read a plan or a move answer; the arguments are the options of `apply-plan`."""
     file, document = read_answer(path)
     conditions = tuple(map(condition_text, recorded_conditions(file, document)))
     extensions = recorded_extensions(document)
+    notes = {"Extensions": extensions, "Accepted conditions": conditions}
+    unaccepted = () if accept_conditions else conditions
     if moves := moves_in(file, document, steering or "gates", nodes):
         if scheduler:
             raise KubestowError("--scheduler requires a plan of solve or compare")
+        require_unconditional(file, unaccepted)
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
         return Steps(
             [item.document() for item in operations],
             report,
-            partial(move_script, moves, extensions),
-            conditions=conditions,
+            partial(move_script, moves, notes),
             extensions=extensions,
         )
     # These fields identify the results of provision, what-if, fit and suggest.
@@ -59,14 +66,17 @@ def steps_of(path: str, scheduler: str | None, steering: Steering | None, nodes:
         raise KubestowError(f"{file}: cannot be applied; pass the output of {supported}")
     if steering or nodes:
         raise KubestowError("--steering and --node require a drain, rebalance or consolidation answer")
-    plan = plan_in(file, document, scheduler)
+    plan = plan_in(file, document, scheduler, bypass_pdbs=bypass_pdbs)
+    if plan.placed() and not plan.preconditions:
+        raise InputError(
+            file, "", "preconditions", "is missing, so no node can be checked; solve the round again"
+        )
+    require_unconditional(file, unaccepted)
     requests, deferred = requests_of(plan), deferred_pods(plan)
     return Steps(
         [item.document() for item in requests],
         partial(apply_report, plan, requests),
-        partial(script_of, plan.instance, requests, extensions),
+        partial(script_of, plan.instance, requests, notes, plan.open_nodes),
         warning=f"these steps {deferral(deferred)}" if deferred else "",
-        unchecked=bool(plan.placed()) and not plan.preconditions,
-        conditions=conditions,
         extensions=extensions,
     )

@@ -474,9 +474,10 @@ def _applicable_advice(
 
     snapshot = snapshot or cluster.snapshot
     conditions = conditions_for_moves(answer, snapshot)
-    answer = with_refusal(answer)
+    merged = merged_conditions((*conditions, *answer.conditions))
+    answer = with_refusal(answer.model_copy(update={"conditions": merged}))
     answer = answer.model_copy(update=timetable.remarks())  # with the time of the steps above
-    return made_from(Advice(with_notes_and_conditions(answer, notes, conditions)), cluster)
+    return made_from(Advice(with_notes_and_conditions(answer, notes)), cluster)
 
 
 def _offers(

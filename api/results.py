@@ -228,20 +228,30 @@ class Solution(Result):
         ]
         return self._frame([*placed, *unscheduled])
 
-    def to_manifest(self) -> str:
+    def to_manifest(self, *, bypass_pdbs: bool = False, accept_conditions: bool = False) -> str:
         """Return the API requests that apply the plan, as YAML (docs/apply.md).
+
+        Parameters
+        ----------
+        bypass_pdbs : bool
+            Delete the victims that the Eviction API refuses. By default such a plan is refused.
+        accept_conditions : bool
+            Apply a conditional plan. By default it is refused.
 
         Raises
         ------
         InputError
             If the plan cannot be applied, for example because its pods have no uids.
         """
-        from ..planners.apply.reading import refuse
+        from ..planners.apply.reading import refuse, require_unconditional
         from ..planners.apply.requests import requests_of
         from ..planners.apply.shell import comment
         from ..reports.files.document import as_yaml
+        from ..reports.rounds.conditions import condition_text
 
-        refuse(self.plan.instance, self.plan)
+        refuse(self.plan.instance, self.plan, bypass_pdbs=bypass_pdbs)
+        if not accept_conditions:
+            require_unconditional(self.plan.instance, list(map(condition_text, self.plan.conditions)))
         requests = as_yaml([versioned(request.document()) for request in requests_of(self.plan)])
         if not self.extensions:
             return requests

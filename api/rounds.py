@@ -161,7 +161,7 @@ def _explained(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER
     """Add preconditions, root causes, broken gangs and notes to a plan."""
     from ..planners.apply.preconditions import with_preconditions
 
-    plan, causes = with_preconditions(solved.plan, cluster.snapshot), _causes(solved, deadline=deadline)
+    plan, causes = with_preconditions(solved.plan, solved.cluster), _causes(solved, deadline=deadline)
     preemptions = Preemptions.of_plan(solved.cluster, plan)
     notes = (*cluster.notes, *victim_notes(preemptions, deadline), *plan.notes)
     gangs = preemptions.broken_gangs()
@@ -316,7 +316,7 @@ def _compare_schedulers(
     from ..planners.apply.preconditions import with_preconditions
     from ..planners.comparison.compare import compare as compare_both
 
-    comparison = compare_both(
+    return compare_both(
         snapshot,
         options,
         progress,
@@ -325,15 +325,11 @@ def _compare_schedulers(
         diagnose=partial(
             _causes, deadline=NEVER if options.work_limit else Deadline.after(options.time_limit)
         ),
+        prepare=with_preconditions,
         without_violations=True,
         with_variants=options.methods is None,
         **progress_arguments(progress),
     )
-    plans = {
-        "optimal": with_preconditions(comparison.optimal, snapshot),
-        "greedy": with_preconditions(comparison.greedy, snapshot),
-    }
-    return comparison.model_copy(update=plans)
 
 
 def _selection(reschedule: bool | str | Callable[[Pod], bool]) -> Callable[[Pod], bool]:

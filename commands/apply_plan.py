@@ -51,12 +51,25 @@ Examples:
     callback=_parse_nodes,
     help="The real name of a node that a consolidation buys. May be repeated.",
 )
+@click.option(
+    "--bypass-pdbs",
+    is_flag=True,
+    help="Delete the victims that the Eviction API refuses, as preemption does, if their "
+    "PodDisruptionBudgets are no worse than planned. By default such a plan is refused.",
+)
+@click.option(
+    "--accept-conditions",
+    is_flag=True,
+    help="Apply a conditional answer, once you have checked its conditions. By default it is refused.",
+)
 @printing("script", "json", "yaml")
 def apply_plan(
     plan: str,
     scheduler: str | None,
     steering: Literal["gates", "cordons"] | None,
     nodes: dict[str, str],
+    bypass_pdbs: bool,
+    accept_conditions: bool,
     printing: Printing,
 ) -> None:
     """Print the steps or the script that apply a plan.
@@ -67,9 +80,9 @@ def apply_plan(
     """
     from ..api.applying import steps_of
 
-    steps = steps_of(plan, scheduler, steering, nodes)
-    for condition in steps.conditions:
-        print_stderr(f"warning: conditional: {condition}")
+    steps = steps_of(
+        plan, scheduler, steering, nodes, bypass_pdbs=bypass_pdbs, accept_conditions=accept_conditions
+    )
     if steps.extensions:
         note(f"the plan was made with extensions: {', '.join(steps.extensions)}")
     if steps.warning:
@@ -77,6 +90,4 @@ def apply_plan(
     if printing.output != "script":
         printing.emit(steps.documents, steps.report)
         return
-    if steps.unchecked:
-        print_stderr(f"warning: {plan} has no preconditions, so the script checks no node; solve again")
     click.echo(steps.script(), nl=False)

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field, SerializerFunctionWrapHandler, model_serializer
 
+from .budget_precondition import BudgetPrecondition
 from .certificate import Certificate
 from .node_precondition import NodePrecondition
 from .pending import PendingCause
@@ -328,6 +329,7 @@ class Plan(DocumentModel):
     The plans of `solve` and `compare` list the running gangs that they break in `broken_gangs`.
     A plan with victims has `immediate_bindings`: they are valid before any victim leaves. Old plans may not.
     A plan that is a run of greedy with other settings, ties or order names that `greedy_variant`.
+    kube-scheduler can put none of the plan's pods on the `open_nodes` while the plan is applied.
     Greedy's plan names the `other_systems`, such as Kueue, that decide on its pods in the real cluster.
     A given plan may use the quota of `released_jobs`, which Kueue has evicted; it is then inadmissible.
     """
@@ -360,6 +362,8 @@ class Plan(DocumentModel):
     unmet_soft_constraints: UnmetSoftConstraints | None = None
     exposure: Exposure | None = None
     preconditions: tuple[NodePrecondition, ...] = ()
+    budget_preconditions: tuple[BudgetPrecondition, ...] = ()
+    open_nodes: tuple[str, ...] = ()
     other_systems: tuple[str, ...] = ()
     released_jobs: tuple[str, ...] = ()
     greedy_variant: GreedyVariant | None = None
@@ -373,6 +377,8 @@ class Plan(DocumentModel):
         "weight_by",
         "certificates",
         "preconditions",
+        "budget_preconditions",
+        "open_nodes",
         "unmet_soft_constraints",
         "exposure",
         "pending_causes",

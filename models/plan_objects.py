@@ -57,6 +57,11 @@ class TouchedPod(_AffectedObject):
     volume_claims: tuple[str, ...] = ()
     needs_admission: bool = False
 
+    @property
+    def needs_deletion(self) -> bool:
+        """Whether the Eviction API cannot remove it: a PDB refuses, or several PDBs cover it."""
+        return self.refused or len(self.budgets) > 1
+
 
 class TouchedClaim(_AffectedObject):
     """A ResourceClaim whose status the plan changes, or whose consumer it evicts.

@@ -96,6 +96,8 @@ def _prune(
         elif drop and drop(model, field):
             if field == "message" and (phrases := known_kubelet_phrases(value)):
                 result[field] = phrases
+            elif field == "config" and value:  # an entry without parameters, which `apply-plan` refuses
+                result[field] = [{"opaque": {}}]
         elif field == "volumeMounts":
             if mounts := mounts_with_options(value):
                 result[field] = _prune(VolumeMount, mounts, drop)

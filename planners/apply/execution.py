@@ -62,11 +62,16 @@ _MAX_QUICK_BINDINGS: Final = 1_000
 
 
 def with_refusal(answer: MoveAnswer) -> MoveAnswer:
-    """Return an answer whose `execution` says why `apply-plan` would refuse it, if it would."""
-    if answer.execution is None or (refusal := _refusal_of(answer)) is None:
+    """Return an answer whose `execution` says why `apply-plan` would refuse it, or which option it needs."""
+    if answer.execution is None:
         return answer
-    refused = answer.execution.model_copy(update={"command": "", "refusal": refusal})
-    return answer.model_copy(update={"execution": refused})
+    if (refusal := _refusal_of(answer)) is not None:
+        update = {"command": "", "refusal": refusal}
+    elif answer.conditions:
+        update = {"command": f"{answer.execution.command} --accept-conditions"}
+    else:
+        return answer
+    return answer.model_copy(update={"execution": answer.execution.model_copy(update=update)})
 
 
 def execution_in_time(

@@ -143,6 +143,23 @@ check_permission() {
   kube auth can-i "$@" >/dev/null 2>&1 || fail "missing RBAC permission: $*"
 }
 
+# request_eviction NAMESPACE/NAME UID QUERY: false while a budget refuses
+request_eviction() {
+  body='{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'${1#*/}'"},'
+  body=$body'"deleteOptions":{"preconditions":{"uid":"'$2'"}}}'
+  detail=$(send "$body" create --raw "/api/v1/namespaces/${1%/*}/pods/${1#*/}/eviction$3" -f - 2>&1) ||
+    is_gone "$detail" || case $detail in
+      *'(TooManyRequests)'* | *'(Conflict)'*) return 1 ;;
+      *) fail "cannot evict pod $1: $detail" ;;
+    esac
+}
+
+# check_eviction NAMESPACE/NAME UID
+check_eviction() {
+  poll $((WAIT_SECONDS < 10 ? WAIT_SECONDS : 10)) request_eviction "$1" "$2" '?dryRun=All' ||
+    fail "the plan is stale: cannot evict pod $1: $detail"
+}
+
 refuse_leftovers() {
   fail 'another plan is being applied, or was killed; if it was killed, run this script with CLEANUP=1'
 }

@@ -20,18 +20,18 @@ from .ordering import pods_by_step_name, workload_of
 from .shell import assignment, guarded_library, header, node_facts, slot_record
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...models.results.execution import InvolvedPod
     from .operations import Moves
 
 
-def move_script(moves: Moves, extensions: Sequence[str] = ()) -> str:
-    """Return the script that applies moves."""
-    return "\n".join(_lines(moves, extensions)) + "\n"
+def move_script(moves: Moves, notes: Mapping[str, Sequence[str]] = {}) -> str:
+    """Return the script that applies moves. `notes` are further sections of its header, by title."""
+    return "\n".join(_lines(moves, notes)) + "\n"
 
 
-def _lines(moves: Moves, extensions: Sequence[str]) -> Iterator[str]:
+def _lines(moves: Moves, notes: Mapping[str, Sequence[str]]) -> Iterator[str]:
     execution = moves.execution
     gated = gated_workloads(moves)
     move_operations = MoveOperations(moves)
@@ -46,7 +46,7 @@ def _lines(moves: Moves, extensions: Sequence[str]) -> Iterator[str]:
         *move_operations.step_records,  # the planned evictions and bindings, which must still fit
     ]
     summary = _summary(moves, maintained, gated, move_operations)
-    yield header(moves.instance, {"Extensions": extensions, **summary})
+    yield header(moves.instance, {**notes, **summary})
     yield guarded_library("moves", "advance")  # moves.sh and advance.awk, besides the common files
     yield assignment("EXPECTED", *map("|".join, facts))
     yield assignment("SLOTS", *_slots(moves))
@@ -54,7 +54,7 @@ def _lines(moves: Moves, extensions: Sequence[str]) -> Iterator[str]:
     yield f"EXACT={int(moves.exact)} USES_GATES={int(bool(gated))}"
     yield join(["begin", f"plan of {moves.instance}"])
     if maintained:
-        yield "warn_without_maintain"
+        yield "require_maintain"
     yield join(["check_cluster", *(node.node for node in execution.nodes)])
     # One dry-run eviction per workload is enough.
     evictable = {workload_of(pod): pod for pod in execution.pods if pod.replacement and not pod.blocked}

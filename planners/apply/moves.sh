@@ -17,23 +17,6 @@ record() {
   (IFS='|' && printf '%s\n' "$*") >>"$work/journal"
 }
 
-# request_eviction NAMESPACE/NAME UID QUERY: false while a budget refuses
-request_eviction() {
-  body='{"apiVersion":"policy/v1","kind":"Eviction","metadata":{"name":"'${1#*/}'"},'
-  body=$body'"deleteOptions":{"preconditions":{"uid":"'$2'"}}}'
-  detail=$(send "$body" create --raw "/api/v1/namespaces/${1%/*}/pods/${1#*/}/eviction$3" -f - 2>&1) ||
-    is_gone "$detail" || case $detail in
-      *'(TooManyRequests)'* | *'(Conflict)'*) return 1 ;;
-      *) fail "cannot evict pod $1: $detail" ;;
-    esac
-}
-
-# check_eviction NAMESPACE/NAME UID
-check_eviction() {
-  poll $((WAIT_SECONDS < 10 ? WAIT_SECONDS : 10)) request_eviction "$1" "$2" '?dryRun=All' ||
-    fail "the plan is stale: cannot evict pod $1: $detail"
-}
-
 # stop_pod NAMESPACE/NAME UID: evict a pod that gets no replacement
 stop_pod() {
   release_late_pods
@@ -208,11 +191,7 @@ maintain() {
   ours=0
   if grep -qF "label|$1|$TEMPORARY|" "$work/nodes" || grep -qxF "cordoned|$1" "$work/expected"; then ours=1; fi
   retire "$1"
-  if [ -z "${MAINTAIN:-}" ]; then
-    echo "MAINTAIN is not set, so nothing is done to $1"
-  else
-    $MAINTAIN "$1" || fail "MAINTAIN failed; node $1 stays cordoned"
-  fi
+  $MAINTAIN "$1" || fail "MAINTAIN failed; node $1 stays cordoned"
   wait_until node_is_ready "$1"
   lock # the maintenance may have replaced the node that had it
   if [ "$ours" = 1 ]; then
@@ -223,8 +202,9 @@ maintain() {
   fi
 }
 
-warn_without_maintain() {
-  [ -n "${MAINTAIN:-}" ] || echo 'warning: MAINTAIN is not set: this run only moves pods, and maintains no node'
+require_maintain() {
+  [ "$APPLY" != 1 ] || [ -n "${MAINTAIN:-}" ] ||
+    fail 'MAINTAIN is not set; set it to the command that maintains a node, or to true to only move the pods'
 }
 
 # Kueue or Volcano admits the remaining pods; the step only reports that.

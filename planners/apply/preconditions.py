@@ -1,27 +1,45 @@
-"""Record the state of the nodes on which a plan relies, so that a stale plan can be refused."""
+"""Record the state of the nodes and PDBs on which a plan relies, so that a stale plan can be refused."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from ...models.budget_precondition import BudgetPrecondition
 from ...models.node_precondition import NodePrecondition
 from .deferred import with_dependants_deferred
+from .open_nodes import open_nodes
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator
 
+    from ...framework.index.cluster import Cluster
     from ...models.kubernetes.pod import PodSpec
     from ...models.plan import Plan, Step
     from ...models.snapshot import Snapshot
 
 
-def with_preconditions(plan: Plan, snapshot: Snapshot) -> Plan:
+def with_preconditions(plan: Plan, cluster: Cluster) -> Plan:
     """Add preconditions to a plan, unless it cannot be applied because its pods have no uids."""
     if plan.objects is None or not all(pod.uid or pod.needs_admission for pod in plan.objects.pods):
         return plan
-    plan = with_dependants_deferred(plan, snapshot)
-    return plan.model_copy(update={"preconditions": preconditions(snapshot, plan.steps)})
+    snapshot = cluster.snapshot
+    bypassed = {key for pod in plan.objects.pods if pod.needs_deletion for key in pod.budgets}
+    budgets = (
+        BudgetPrecondition(
+            budget=budget.key,
+            allowed=budget.status.disruptions_allowed or 0,
+            surplus=budget.status.current_healthy - budget.status.desired_healthy,
+        )
+        for budget in snapshot.pod_disruption_budgets
+        if budget.key in bypassed
+    )
+    update = {
+        "preconditions": preconditions(snapshot, plan.steps),
+        "budget_preconditions": tuple(budgets),
+        "open_nodes": open_nodes(cluster, plan),
+    }
+    return with_dependants_deferred(plan, snapshot).model_copy(update=update)
 
 
 def preconditions(

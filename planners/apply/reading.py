@@ -16,7 +16,7 @@ from .deferred import deferred_pods
 from .shell import node_facts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterable, Iterator, Sequence
 
     from ...models.node_precondition import NodePrecondition
     from ...models.plan_objects import PlanObjects, TouchedPod
@@ -38,7 +38,7 @@ def read_answer(path: str) -> tuple[str, dict[str, Any]]:
     return file, document
 
 
-def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
+def plan_in(file: str, document: dict[str, Any], scheduler: str | None, *, bypass_pdbs: bool = False) -> Plan:
     """Return the plan in a plan or comparison document.
 
     Parameters
@@ -70,12 +70,22 @@ def plan_in(file: str, document: dict[str, Any], scheduler: str | None) -> Plan:
         raise InputError(file, "", where, f"is not {_EXPECTED}: {first_error['msg']}") from None
     if scheduler not in (None, plan.scheduler):
         raise InputError(file, "", "scheduler", f"is {plan.scheduler}, not {scheduler}")
-    refuse(file, plan)
+    refuse(file, plan, bypass_pdbs=bypass_pdbs)
     return plan
 
 
-def refuse(file: str, plan: Plan) -> None:
-    """Reject a plan that may not or cannot be applied.
+def require_unconditional(file: str, conditions: Sequence[str]) -> None:
+    """Raise InputError if an answer has conditions, each given as a line of text."""
+    if conditions:
+        remedy = "check them, then pass --accept-conditions"
+        others = f", and {len(conditions) - 1} more" if conditions[1:] else ""
+        raise InputError(
+            file, "", "conditions", f"the answer may not hold ({conditions[0]}{others}); {remedy}"
+        )
+
+
+def refuse(file: str, plan: Plan, *, bypass_pdbs: bool = False) -> None:
+    """Reject a plan that may not or cannot be applied; `bypass_pdbs` lets it delete pods past their PDBs.
 
     Raises
     ------
@@ -98,6 +108,12 @@ def refuse(file: str, plan: Plan) -> None:
         if any(result.get("bindingConditions") for result in results):
             message = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
             raise InputError(file, f"ResourceClaim {claim.claim}", "objects", message)
+        configurations = (claim.allocation or {}).get("devices", {}).get("config", ())
+        if any("parameters" not in item.get("opaque", {}) for item in configurations):
+            message = (
+                "lacks its driver's configuration, which snapshots omit; solve again with --live or a dump"
+            )
+            raise InputError(file, f"ResourceClaim {claim.claim}", "allocation", message)
         group, _, version = claim.api_version.partition("/")
         if problem := subdomain_error(group) or label_name_error(version):
             raise InputError(file, f"ResourceClaim {claim.claim}", "apiVersion", problem)
@@ -111,6 +127,24 @@ def refuse(file: str, plan: Plan) -> None:
     if plan.preconditions:
         for pod in objects.pods:
             require_safe_text(file, f"Pod {pod.pod}", pod.uid)
+    require_safe_text(file, "openNodes", *plan.open_nodes)
+    recorded = {item.budget for item in plan.budget_preconditions}
+    for pod in (pod for pod in objects.pods if pod.needs_deletion):
+        require_safe_text(file, f"Pod {pod.pod}", *pod.budgets)
+        if not bypass_pdbs:
+            raise InputError(file, f"Pod {pod.pod}", "budgets", _bypass_message(pod))
+        if not pod.budgets or not recorded.issuperset(pod.budgets):
+            outdated = "lacks the state of its PDBs; solve the round again"
+            raise InputError(file, f"Pod {pod.pod}", "budgetPreconditions", outdated)
+
+
+def _bypass_message(pod: TouchedPod) -> str:
+    budgets = ", ".join(pod.budgets)
+    if len(pod.budgets) > 1:
+        problem = f"the Eviction API refuses a pod with several PDBs ({budgets})"
+    else:
+        problem = f"PDB {budgets} refuses its eviction"
+    return f"{problem}; solve again with --never-evict, or pass --bypass-pdbs to delete it as preemption does"
 
 
 def _applied(plan: Plan, objects: PlanObjects) -> PlanObjects:

@@ -5,6 +5,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from ...models.budget_precondition import BudgetPrecondition
 from ...models.node_precondition import NodePrecondition
 from .places import Place
 
@@ -49,6 +50,8 @@ class Request(BaseModel):
     wait : Wait or None
     precondition : NodePrecondition or None
         For the check of a node: the state that it has to be in.
+    budgets : tuple of BudgetPrecondition
+        For the check before a deletion: the only PDBs that may cover the pod, each with its lowest state.
     place, subresource
         The object's address.
     """
@@ -65,6 +68,7 @@ class Request(BaseModel):
     only_if_eviction_refused: bool = False
     wait: Wait | None = None
     precondition: NodePrecondition | None = None
+    budgets: tuple[BudgetPrecondition, ...] = ()
     place: Place = Field(exclude=True)
     subresource: str = Field(default="", exclude=True)
 
@@ -93,6 +97,8 @@ class Request(BaseModel):
             document["expect"] = self.expect
         if self.precondition is not None:
             document["precondition"] = self.precondition.model_dump(by_alias=True, mode="json")
+        if self.budgets:
+            document["budgets"] = [budget.model_dump(by_alias=True) for budget in self.budgets]
         if self.may_refuse:
             document["mayAnswer"] = TOO_MANY_REQUESTS
         if self.only_if_eviction_refused:

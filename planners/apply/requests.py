@@ -12,6 +12,7 @@ Sources: policy/v1 Eviction (registry/core/pod/storage/eviction.go); kube-schedu
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 from .claims import Claims
@@ -58,6 +59,8 @@ class _RequestBuilder:
         bound = [step.bind for step in plan.steps if step.bind and step.bind not in self._deferred]
         self._gang_of = {key: k for k, members in enumerate(plan.objects.held_gangs) for key in members}
         self._last_member = {self._gang_of[key]: key for key in bound if key in self._gang_of}
+        self._budgets = {budget.budget: budget for budget in plan.budget_preconditions}
+        self._evictions_by_budget: Counter[str] = Counter()
         self._held_bindings: dict[int, list[Request]] = {}
 
     def requests(self) -> Iterator[Request]:
@@ -65,6 +68,8 @@ class _RequestBuilder:
         for pod in self._pods.values():
             if pod.pod not in self._deferred:
                 yield self._check(pod, is_pending=pod.pod in placed)
+            if pod.needs_deletion:
+                yield self._check_budgets(None, pod)
         for node in self._plan.preconditions:
             place = Place.of("nodes", node.node)
             yield Request(
@@ -83,6 +88,7 @@ class _RequestBuilder:
         if step.mark is not None:
             yield from self._nominate(number, self._nominee_of_victim.get(step.mark))
             yield from self._evict(number, self._pods[step.mark])
+            self._evictions_by_budget.update(self._pods[step.mark].budgets)
         elif step.leave is not None:
             yield from self._nominate(number, self._nominee_of_victim.get(step.leave))
             yield from self._await_gone(number, self._pods[step.leave])
@@ -117,6 +123,18 @@ class _RequestBuilder:
             place=place,
         )
 
+    def _check_budgets(self, number: int | None, pod: TouchedPod) -> Request:
+        """Return the check that a pod's deletion harms its PDBs no more than planned."""
+        return Request(
+            step=number,
+            action="check",
+            description=f"check that the PDBs of pod {pod.pod} are no worse than planned",
+            verb="get",
+            budgets=tuple(self._budgets[key].after(self._evictions_by_budget[key]) for key in pod.budgets),
+            only_if_eviction_refused=number is not None and len(pod.budgets) == 1,
+            place=Place.of(_PODS, pod.pod),
+        )
+
     def _nominate(self, number: int, key: str | None) -> Iterator[Request]:
         """Yield the request that nominates the pod `key`, if the plan has one and it has not been sent.
 
@@ -132,7 +150,8 @@ class _RequestBuilder:
     def _evict(self, number: int, pod: TouchedPod) -> Iterator[Request]:
         """Call the eviction API; if it refuses as the plan predicts, delete the pod as preemption does.
 
-        The eviction API returns 500 for a pod under several budgets, so it is not called for those.
+        The eviction API returns 500 for a pod under several budgets, so it is not called for those. A
+        deletion ignores PDBs, so they are read again first.
         """
         place = Place.of(_PODS, pod.pod)
         options = {"preconditions": {"uid": pod.uid}}
@@ -154,8 +173,9 @@ class _RequestBuilder:
                 place=place,
                 subresource="eviction",
             )
-        if uses_eviction_api and not pod.refused:
+        if not pod.needs_deletion:
             return
+        yield self._check_budgets(number, pod)
         preemptor = self._preemptors.get(pod.pod)
         description = f"preempting to accommodate pod {preemptor}" if preemptor else "preempting"
         condition = {

@@ -1,5 +1,12 @@
 # The requests of a solve plan.
 refused=0
+# budgets.awk names these columns.
+BUDGET_ROWS='{{range .items}}{{.metadata.name}}|{{.status.disruptionsAllowed}}|{{.status.currentHealthy}}|'
+BUDGET_ROWS=$BUDGET_ROWS'{{.status.desiredHealthy}}|{{.metadata.generation}}|{{.status.observedGeneration}}|'
+BUDGET_ROWS=$BUDGET_ROWS'{{range $field, $_ := .spec}}{{$field}} {{end}}{{with .spec.selector}}'
+BUDGET_ROWS=$BUDGET_ROWS'{{range $key, $value := .matchLabels}}|{{$key}} In ,{{$value}},{{end}}'
+BUDGET_ROWS=$BUDGET_ROWS'{{range .matchExpressions}}|{{.key}} {{.operator}} ,{{range .values}}{{.}},{{end}}{{end}}'
+BUDGET_ROWS=$BUDGET_ROWS'{{end}}{{"\n"}}{{end}}'
 
 # look NAMESPACE OBJECT JSONPATH: print fields of an object, nothing where there is no such object
 look() {
@@ -17,13 +24,25 @@ check() {
   [ "$found" = "$5" ] || fail "$1: it is not so any more ($found instead of $5)"
 }
 
+# check_budgets WORDS NAMESPACE POD PLANNED: PLANNED has NAME|ALLOWED|SURPLUS for each PDB that may cover the pod
+check_budgets() {
+  printf '%s\n' "$1"
+  labels=$(kube get "$3" --namespace "$2" --ignore-not-found \
+    --output 'go-template={{range $key, $value := .metadata.labels}}{{$key}}={{$value}} {{end}}') ||
+    fail "$1: kubectl failed"
+  budgets=$(kube get poddisruptionbudgets.v1.policy --namespace "$2" --output "go-template=$BUDGET_ROWS") ||
+    fail "$1: kubectl failed"
+  problem=$(printf '%s\n' "$budgets" | awk -F'|' "$BUDGETS_AWK" "labels=$labels" "planned=$4") || fail 'awk failed'
+  [ -z "$problem" ] || fail "the plan is stale: PodDisruptionBudget $2/$problem"
+}
+
 # create WORDS PATH BODY
 create() {
   doing "$1" || return 0
   answer=$(send "$3" create --raw "$2" -f - 2>&1) || fail "$1: $answer"
 }
 
-# evict WORDS PATH BODY MAY_REFUSE: the eviction API may answer 429 where the plan says so
+# evict WORDS PATH BODY MAY_REFUSE: with MAY_REFUSE=1, the plan expects a PDB to refuse
 evict() {
   refused=0
   doing "$1" || return 0
@@ -31,7 +50,7 @@ evict() {
     return 0
   fi
   case $4$answer in
-    1*'(TooManyRequests)'*) refused=1 ;;
+    1*'(TooManyRequests)'*'disruption budget'*) refused=1 ;;
     *) is_gone "$answer" || fail "$1: $answer" ;;
   esac
 }
@@ -82,8 +101,9 @@ unless_done() {
   answer=$(shift 4 && "$@" 2>&1 >/dev/null) || [ "$(look "$1" "$2" "$3")" = "$4" ] || fail "${answer#plan: }"
 }
 
-# hold_scheduler NODE...: a taint stops kube-scheduler but not Bindings. Nodes that the plan does not touch stay
-# open if it has found no place for any of the plan's pods, and no step can change that.
+# hold_scheduler NODE...: a taint stops kube-scheduler but not Bindings. If it has found no place for any of the
+# plan's pods, and no step can change that, only the nodes of the steps are closed. Otherwise all are, except
+# those that the plan lists as open.
 hold_scheduler() {
   [ "${CORDON:-1}" != 0 ] || return 0
   check_permission patch nodes
@@ -91,14 +111,15 @@ hold_scheduler() {
   needed=$(evaluate 'END {
     for (s = 0; s < slots; s++) {
       u = slot[s, "uid"]
-      if (pod[u, "ANTI_AFFINITY"] != "") exit
-      if (slot[s, "role"] == "pending" && (pod[u, "REASON"] != "Unschedulable" || pod[u, "COUPLINGS"] != "")) exit
+      if (pod[u, "ANTI_AFFINITY"] != "") contested = 1
+      if (slot[s, "role"] == "pending" && (pod[u, "REASON"] != "Unschedulable" || pod[u, "COUPLINGS"] != "")) contested = 1
       if (slot[s, "node"] != "") nodes[slot[s, "node"]]
     }
     for (n = split(names, list, " "); n; n--) nodes[list[n]]
-    for (node in nodes) printf " %s", node
-  }' "names=$*")
-  step "close${needed:- every node} to kube-scheduler until the end" hold $needed
+    if (contested) for (node in cordoned) if (!is("open", node)) nodes[node]
+    for (node in nodes) print node
+  }' "names=$*" | LC_ALL=C sort | tr '\n' ' ')
+  step "close ${needed}to kube-scheduler until the end" hold $needed
   step 'check the nodes again' check_nodes 0 "$@"
   step 'check the pods again' check_pods
 }

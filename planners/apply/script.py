@@ -14,7 +14,7 @@ import json
 from shlex import join, quote
 from typing import TYPE_CHECKING, Final
 
-from .shell import assignment, guarded_library, header, library, node_facts, slot_record
+from .shell import assignment, awk_program, guarded_library, header, library, node_facts, slot_record
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -31,7 +31,12 @@ _WAIT_CONDITIONS: Final[dict[Until, tuple[str, str]]] = {
 }
 
 
-def script_of(name: str, requests: Sequence[Request], extensions: Sequence[str] = ()) -> str:
+def script_of(
+    name: str,
+    requests: Sequence[Request],
+    notes: Mapping[str, Sequence[str]] = {},
+    open_nodes: Sequence[str] = (),
+) -> str:
     """Return the script that makes requests.
 
     Parameters
@@ -39,12 +44,17 @@ def script_of(name: str, requests: Sequence[Request], extensions: Sequence[str] 
     name : str
         The name of the plan's instance.
     requests : sequence of Request
-    extensions : sequence of str
-        The extensions with which the plan was made.
+    notes : mapping
+        Further sections of the header, by title.
+    open_nodes : sequence of str
+        The nodes that are never closed to kube-scheduler.
     """
     is_guarded = any(request.precondition for request in requests)
-    summary = {"Extensions": extensions, **_summary(requests)}
-    lines = (_guarded_script if is_guarded else _plain_script)(name, requests, summary)
+    summary = {**notes, **_summary(requests)}
+    if is_guarded:
+        lines = _guarded_script(name, requests, summary, open_nodes)
+    else:
+        lines = _plain_script(name, requests, summary)
     return "\n".join(lines) + "\n"
 
 
@@ -58,6 +68,7 @@ def _plain_script(
     """Yield the lines of a script that only makes the requests."""
     yield header(name, summary)
     yield library("common", "requests")
+    yield awk_program("budgets")
     # CLEANUP=1 asks to remove what a killed run left behind. This script leaves nothing, so it just exits.
     yield '[ "${CLEANUP:-0}" != 1 ] || exit 0'
     yield f"printf '%s\\n' {quote(f'plan of {name}')}"
@@ -68,14 +79,15 @@ def _plain_script(
 
 
 def _guarded_script(
-    name: str, requests: Sequence[Request], summary: Mapping[str, Sequence[str]]
+    name: str, requests: Sequence[Request], summary: Mapping[str, Sequence[str]], open_nodes: Sequence[str]
 ) -> Iterator[str]:
     """Yield the lines of a script that checks the nodes first, and holds kube-scheduler back meanwhile."""
     nodes = {node.node: node for request in requests if (node := request.precondition)}
     slots, fit_records = _slots_and_fit_records(requests)
     yield header(name, {**summary, "Target nodes": list(nodes)})
-    yield guarded_library("requests")
-    yield assignment("EXPECTED", *map("|".join, (*node_facts(nodes.values()), *fit_records)))
+    yield guarded_library("requests", "budgets")
+    facts = (*node_facts(nodes.values()), *(("open", node) for node in open_nodes), *fit_records)
+    yield assignment("EXPECTED", *map("|".join, facts))
     yield assignment("SLOTS", *slots)
     yield "USES_GATES=0"  # so the cleanup needs no permission to delete the policy that adds scheduling gates
     yield "check_pods() {"
@@ -85,6 +97,12 @@ def _guarded_script(
     yield join(["begin", f"plan of {name}"])
     yield "check_pods"
     yield join(["check_cluster", *nodes])
+    for request in requests:  # a refusal is better found before the first eviction than after it
+        if request.action == "evict" and not request.may_refuse:
+            key = f"{request.place.namespace}/{request.place.name}"
+            uid = request.body["deleteOptions"]["preconditions"]["uid"]
+            yield join(["in_background", "check_eviction", key, uid])
+    yield "join_jobs"
     yield join(["hold_scheduler", *nodes])
     yield from _step_lines(requests)
     yield "finish"
@@ -124,6 +142,7 @@ def _summary(requests: Sequence[Request]) -> dict[str, list[str]]:
     )
     return {
         "Evictions; the plan does not place replacements, so these pods may stay down": list(evictions),
+        "Deletions that bypass PodDisruptionBudgets": [r.description for r in requests if r.verb == "delete"],
         "Bindings": [request.description for request in requests if request.subresource == "binding"],
     }
 
@@ -173,7 +192,7 @@ def _function(request: Request) -> str:
     if request.wait is not None:
         return "await"
     if request.verb == "get":
-        return "check"
+        return "check_budgets" if request.budgets else "check"
     return "evict" if request.action == "evict" else request.verb
 
 
@@ -185,6 +204,11 @@ def _arguments(request: Request) -> list[str]:
         path, comparison = _WAIT_CONDITIONS[request.wait.until]
         text = {"gone": request.wait.uid, "deallocated": "", "bound": "yes"}[request.wait.until]
         return [*target, path, comparison, text]
+    if request.budgets:
+        states = (
+            f"{item.budget.partition('/')[2]}|{item.allowed}|{item.surplus}" for item in request.budgets
+        )
+        return [*target, " ".join(states)]
     if request.verb == "get":
         assert request.expect is not None
         fields = [

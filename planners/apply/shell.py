@@ -25,10 +25,13 @@ def guarded_library(name: str, *programs: str) -> str:
 
     The common awk programs and `programs` follow as shell variables: advance.awk becomes `ADVANCE_AWK`.
     """
-    awk = (
-        assignment(f"{each.upper()}_AWK", _read(f"{each}.awk")) for each in ("records", "stale", *programs)
-    )
+    awk = map(awk_program, ("records", "stale", *programs))
     return "\n".join((library("common", "guard", "gates", name), *awk))
+
+
+def awk_program(name: str) -> str:
+    """Return the assignment of an awk file of this package to its shell variable."""
+    return assignment(f"{name.upper()}_AWK", _read(f"{name}.awk"))
 
 
 def _read(name: str) -> str:

@@ -10,5 +10,5 @@
 #   RETRY_SECONDS    how long requests are repeated while the API server is unavailable (120)
 #   POLL_SECONDS     polling interval (1)
 #   ALLOW_NEW_PODS   1 skips the check that the steps still fit beside pods that have arrived since the plan
-#   MAINTAIN         rolling drains: a command that is run with the name of each empty node
+#   MAINTAIN         rolling drains, required: a command that is run with the name of each empty node
 #   CORDON           solve plans: 0 closes no nodes; use it only while no other scheduler runs

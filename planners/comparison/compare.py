@@ -33,6 +33,7 @@ from .given import score_given
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
+    from ...framework.index.cluster import Cluster
     from ...models.inputs.placements import Placements
     from ...models.pending import PendingCause
     from ...models.progress import ProgressListener
@@ -54,6 +55,7 @@ def compare(
     with_variants: bool = False,
     given: Placements | Plan | None = None,
     diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None = None,
+    prepare: Callable[[Plan, Cluster], Plan] = lambda plan, _cluster: plan,
 ) -> Comparison:
     """Solve a round with both schedulers and compare the plans.
 
@@ -72,6 +74,8 @@ def compare(
         A third scheduler's result. The search starts from it if it beats greedy.
     diagnose : callable, optional
         Returns the causes of a scheduler's unscheduled pods, given its round and the optimal plan.
+    prepare : callable, optional
+        Adds to the optimal and the greedy plan what is needed to apply it.
     """
     options = options or SolveOptions()
     given_round = None if given is None else score_given(snapshot, given, options)
@@ -98,7 +102,7 @@ def compare(
             round_, best, explain, watch, greedy=others["greedy"].plan, without_violations=without_violations
         )
         runs = GreedyVariants(runs=round_.baseline.result().variants)
-    optimal, greedy = best.plan, others["greedy"].plan
+    optimal, greedy = (prepare(each.plan, each.cluster) for each in (best, others["greedy"]))
     comparison = compared(optimal, greedy)
     has_runs = with_variants and comparison.first_difference and not optimal.stats.interrupted
     comparison = comparison.model_copy(

@@ -11,9 +11,10 @@ from ...models.results.execution import MoveAnswer
 from ..terminal.text import listed
 
 
-def to_apply(command: str) -> str:
+def to_apply(answer: MoveAnswer, command: str) -> str:
     """Return the line that says how to apply an answer."""
-    return f"To apply, save this answer with -o json and run: {command}"
+    first = "check the conditions, then save" if answer.conditions else "save"
+    return f"To apply, {first} this answer with -o json and run: {command}"
 
 
 def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
@@ -27,4 +28,4 @@ def execution_lines(answer: MoveAnswer) -> Iterator[Text]:
     if execution.refusal:
         yield Text(f"No script can apply this answer: {execution.refusal}.")
     else:
-        yield Text(to_apply(execution.command))
+        yield Text(to_apply(answer, execution.command))

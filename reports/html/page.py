@@ -147,9 +147,10 @@ def changes_page(answer: ChangeAnswer, snapshot: Snapshot | None = None, file: s
     """Return the page of a drain, rebalancing, purchase, consolidation or what-if answer in `file`."""
     (title, *lines), body = headline_and_blocks(answer, snapshot)
     how = "pipe this answer into" if file == "-" else "run"
-    apply = f"To apply, {how}: kubestow apply-plan {shlex.quote(file)} -o script"
     if isinstance(answer, MoveAnswer) and answer.execution:  # a page knows the answer's file
-        in_terminal = to_apply(answer.execution.command)
+        command = answer.execution.command.replace("ANSWER.json", shlex.quote(file))
+        apply = f"To apply, {'check the conditions, then ' if answer.conditions else ''}{how}: {command}"
+        in_terminal = to_apply(answer, answer.execution.command)
         lines = [apply if line == in_terminal else line for line in lines]
         body = [apply if block == in_terminal else block for block in body]
     variables = {

@@ -66,7 +66,7 @@ def documented_permissions():
     table = (ROOT / "docs/apply.md").read_text().partition("## Permissions for plans of `solve`")[2]
     rules = [
         {
-            "apiGroups": ["resource.k8s.io" if "resourceclaims" in resources else ""],
+            "apiGroups": ["", "policy", "resource.k8s.io"],
             "resources": re.findall("`(.+?)`", resources),
             "verbs": re.findall(r"\w+", verbs),
         }

@@ -16,7 +16,14 @@ from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
 from support.generators.volumes import tiny_volumes
-from support.runners.apply import Client, UnexpectedResponse, cluster_of, differences_from_plan, run_script
+from support.runners.apply import (
+    Client,
+    UnexpectedResponse,
+    cluster_of,
+    differences_from_plan,
+    run_script,
+    with_budget_preconditions,
+)
 
 from kubestow.instances import catalogue
 from kubestow.planners.apply.requests import requests_of
@@ -113,7 +120,10 @@ def bundled(name):
 def admissible_plans(text, folder, **changes):
     """Return the objects and the admissible plans."""
     documents, snapshot = cluster_of(text, folder)
-    return documents, [p for p in solve_both(replace(snapshot, **changes)) if p.stats.admissible]
+    snapshot = replace(snapshot, **changes)
+    return documents, [
+        with_budget_preconditions(p, snapshot) for p in solve_both(snapshot) if p.stats.admissible
+    ]
 
 
 def apply_requests(server, plan):
@@ -217,6 +227,58 @@ def test_script_survives_lost_write_responses(name, tmp_path):
         result = run_script(text, address, tmp_path, lossy_kubectl(tmp_path), apply=True)
     assert result.returncode == 0, result.stderr
     assert not list(differences_from_plan(server, plan, documents))
+
+
+def with_other_budget(selector):
+    def add(documents):
+        spec = {"minAvailable": 1} | ({} if selector is None else {"selector": selector})
+        metadata = {"name": "other", "namespace": "default"}
+        documents.append(
+            {"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata, "spec": spec}
+        )
+
+    return add
+
+
+def requirement(key, operator, *values):
+    return {"matchExpressions": [{"key": key, "operator": operator} | ({"values": values} if values else {})]}
+
+
+def with_changed_budget(**fields):
+    return lambda documents: change(documents, "PodDisruptionBudget", "tier", **fields)
+
+
+NOW_COVERS = "other now covers the pod"
+BUDGET_CHANGES = {
+    "no disruption is left": (
+        with_changed_budget(status={"disruptionsAllowed": 0}),
+        "tier has less to spare",
+    ),
+    "more pods are required": (with_changed_budget(status={"desiredHealthy": 9}), "tier has less to spare"),
+    "the status is outdated": (with_changed_budget(metadata={"generation": 7}), "tier has changed"),
+    "an empty selector": (with_other_budget({}), NOW_COVERS),
+    "a matching label": (with_other_budget({"matchLabels": {"app": "web"}}), NOW_COVERS),
+    "NotIn without the key": (with_other_budget(requirement("role", "NotIn", "db")), NOW_COVERS),
+    "Exists": (with_other_budget(requirement("app", "Exists")), NOW_COVERS),
+    "no selector": (with_other_budget(None), ""),
+    "another label": (with_other_budget({"matchLabels": {"app": "we", "tier": "front"}}), ""),
+    "NotIn with the value": (with_other_budget(requirement("app", "NotIn", "db", "web")), ""),
+    "DoesNotExist": (with_other_budget(requirement("app", "DoesNotExist")), ""),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(KUBECTL is None, reason="kubectl is not installed")
+@pytest.mark.parametrize("edit, problem", BUDGET_CHANGES.values(), ids=BUDGET_CHANGES)
+def test_script_deletes_pod_only_if_its_pdbs_are_no_worse_than_planned(edit, problem, tmp_path):
+    snapshot = ROUNDS["a victim under two PDBs is deleted without an eviction"]
+    documents, [plan, *_] = admissible_plans(manifest(snapshot), tmp_path)
+    edit(documents)
+    server, text = ApiServer(documents), script_of(plan.instance, requests_of(plan))
+    with serving(server) as address:
+        result = run_script(text, address, tmp_path, KUBECTL, apply=True)
+    assert problem in result.stderr
+    assert (result.returncode, bool(server.log)) == ((1, False) if problem else (0, True))
 
 
 def change(documents, kind, name, **fields):

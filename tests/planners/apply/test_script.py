@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 from support.builders.core import budget, cluster, manifest, node, pod
-from support.runners.apply import cluster_of
+from support.runners.apply import cluster_of, with_budget_preconditions
 
 from kubestow.planners.apply.places import Place
 from kubestow.planners.apply.request import Request, Wait
@@ -122,7 +122,7 @@ def test_preemption_script_has_expected_commands(tmp_path):
         budget("keep", app="web", allowed=0),
     )
     _, snapshot = cluster_of(manifest(snapshot), tmp_path)
-    plan = solve_both(snapshot)[0]
+    plan = with_budget_preconditions(solve_both(snapshot)[0], snapshot)
     uids = {touched.pod: touched.uid for touched in plan.objects.pods}
     v, p = uids["default/v"], uids["default/p"]
     lines = [
@@ -131,9 +131,12 @@ def test_preemption_script_has_expected_commands(tmp_path):
     ]
     condition = {"type": "DisruptionTarget", "status": "True", "reason": "PreemptionByScheduler"}
     condition["message"] = "kubestow: preempting to accommodate pod default/p"
+    about = "check that the PDBs of pod default/v are no worse than planned"
+    read_budgets = ["check_budgets", about, "default", "pods/v", "keep|0|0"]
     assert [[json.loads(w) if w[:1] == "{" and w[1:2] == '"' else w for w in line] for line in lines] == [
         ["check", "check that pod default/v has the planned UID", "default", "pods/v",
          "{.metadata.uid}", v],
+        read_budgets,
         ["check", "check that pod default/p has the planned UID and is pending", "default", "pods/p",
          "{.metadata.uid} {.spec.nodeName}", f"{p} "],
         ["connected=1"],
@@ -143,6 +146,7 @@ def test_preemption_script_has_expected_commands(tmp_path):
          "/api/v1/namespaces/default/pods/v/eviction",
          {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "v", "namespace": "default"},
           "deleteOptions": {"preconditions": {"uid": v}}}, "1"],
+        ["if_refused", *read_budgets],
         ["if_refused", "patch", "mark pod default/v as preempted",
          "default", "pods/v", "status", "strategic",
          {"metadata": {"uid": v}, "status": {"conditions": [condition]}}],

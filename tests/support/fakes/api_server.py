@@ -97,6 +97,17 @@ class ApiServer:
             return 201, success
         if method == "POST":
             return 201, self._create(plural, body)
+        if method == "GET" and key.endswith("/"):
+            items = [
+                item for (kind, name), item in self.objects.items() if kind == plural and name.startswith(key)
+            ]
+            kind = next(kind for kind, name in PLURALS.items() if name == plural)
+            return 200, {
+                "kind": f"{kind}List",
+                "apiVersion": self.versions[plural],
+                "metadata": {},
+                "items": items,
+            }
         item = self._find(plural, key)
         if method == "DELETE":
             self._terminate(item, (body or {}).get("preconditions", {}).get("uid"))

@@ -8,8 +8,10 @@ from contextlib import closing
 from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
+from kubestow.framework.build import build_cluster
 from kubestow.instances.manifests import load_snapshot
 from kubestow.instances.parsing.documents import read_documents
+from kubestow.planners.apply.preconditions import with_preconditions
 
 METHODS = {"get": "GET", "create": "POST", "delete": "DELETE", "patch": "PATCH"}
 MAX_POLLS = 20
@@ -50,8 +52,18 @@ def cluster_of(text, folder, **options):
             status = pdb_statuses[
                 f"{item['metadata'].get('namespace', 'default')}/{item['metadata']['name']}"
             ]
-            item.setdefault("status", {})["disruptionsAllowed"] = status.disruptions_allowed
+            item.setdefault("status", {}).update(
+                disruptionsAllowed=status.disruptions_allowed,
+                currentHealthy=status.current_healthy,
+                desiredHealthy=status.desired_healthy,
+            )
     return documents, snapshot
+
+
+def with_budget_preconditions(plan, snapshot):
+    """Add only the preconditions on PDBs, since the fake server cannot serve the checks of nodes."""
+    complete = with_preconditions(plan, build_cluster(snapshot))
+    return plan.model_copy(update={"budget_preconditions": complete.budget_preconditions})
 
 
 class UnexpectedResponse(Exception):
