@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, Unpack
 
 from ..models.conditions import gap_conditions
-from ..models.errors import KubestowError
+from ..models.errors import InputError, KubestowError
 from ..models.inputs.changes import ChangeSet
 from ..models.inputs.purchases import Catalogue
 from ..models.inputs.step_costs import ADD_NODE, StepCosts
@@ -194,6 +194,7 @@ def drain(
         Also drain the nodes with these labels, such as `pool=old`.
     rolling : int, optional
         Drain this many nodes at a time and uncordon them afterwards. By default all stay cordoned.
+        A node that is cordoned already is then skipped, unless it is in `nodes`.
     leave_unmovable : bool
         Whether pods that may not move stay; without it they make a drain impossible.
     moves : MoveOptions, optional
@@ -203,7 +204,7 @@ def drain(
     from ..models.selector_text import parse_selector
     from ..planners.apply.execution import execution_in_time
     from ..planners.disruption.moves.drain import plan_drain
-    from ..planners.disruption.moves.node_selection import chosen_nodes
+    from ..planners.disruption.moves.node_selection import chosen_nodes, cordoned_by_others
     from ..planners.disruption.moves.task import DrainOptions
     from ..planners.disruption.new_pods import with_new_pods_running
 
@@ -222,8 +223,18 @@ def drain(
         raise KubestowError(f"selector: {error}") from None
     all_nodes = nodes is None and labels is None
     options, cluster = search_options(search), planner_cluster(instance)
-    request = DrainOptions(rolling=rolling, leave_unmovable=leave_unmovable, moves=moves or MoveOptions())
     selected = chosen_nodes(cluster.snapshot, dict.fromkeys(nodes or ()), labels, every=all_nodes)
+    request = DrainOptions(
+        rolling=rolling,
+        leave_unmovable=leave_unmovable,
+        moves=moves or MoveOptions(),
+        foreign_cordons=cordoned_by_others(cluster.snapshot, selected, nodes or ()),
+    )
+    if request.skipped == selected:
+        message = (
+            "is true for every selected node; name the nodes to drain and uncordon, or drain without rolling"
+        )
+        raise InputError(cluster.snapshot.name, f"Node {selected[0]}", "spec.unschedulable", message)
     snapshot = with_new_pods_running(cluster.snapshot)
     timetable = Timetable(options.time_limit)
     answer = plan_drain(
@@ -241,7 +252,7 @@ def drain(
 
         watch = observer(progress).watch
         answer = with_drain_fixes(answer, snapshot, request, options, timetable, watch, _conditions_after_fix)
-    return _advice_on_running_pods(answer, cluster, timetable, snapshot)
+    return _advice_on_running_pods(_with_move_options(answer, moves), cluster, timetable, snapshot)
 
 
 @operation
@@ -304,6 +315,7 @@ def rebalance(
         timetable=timetable,
         **progress_arguments(progress),
     )
+    answer = _with_move_options(answer, moves)
     if goal != "admit":
         return _advice_on_running_pods(answer, cluster, timetable, snapshot)
     answer = with_notes_and_conditions(answer, (), conditions_on(snapshot))  # also on pods that stay pending
@@ -423,7 +435,7 @@ def consolidate(
         *pool_rules.conditions(answer.optimal.bought, answer.optimal.moves),
         *conditions_for_new_nodes(snapshot, sum(each.count for each in answer.optimal.bought)),
     )
-    answer = with_notes_and_conditions(answer, (), conditions)
+    answer = with_notes_and_conditions(_with_move_options(answer, moves), (), conditions)
     return _applicable_advice(answer, cluster, timetable, (*cluster.notes, *notes, *pool_rules.notes()))
 
 
@@ -440,6 +452,13 @@ def _conditions_after_fix(attempt: Attempt) -> tuple[VerdictCondition, ...]:
             *(conditions_for_new_nodes(snapshot) if attempt.new_nodes else ()),
         )
     )
+
+
+def _with_move_options(answer: MoveAnswer, moves: MoveOptions | None) -> MoveAnswer:
+    """Record which pods could move, for `kubestow check`."""
+    from ..models.moves import MoveOptions, RecordedMoveOptions
+
+    return answer.model_copy(update={"move_options": RecordedMoveOptions.of(moves or MoveOptions())})
 
 
 def _advice_on_running_pods(

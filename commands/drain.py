@@ -54,8 +54,8 @@ Examples:
     "rolling",
     type=click.IntRange(min=1),
     metavar="K",
-    help="Drain at most K nodes at a time, and uncordon each afterwards, even if it is cordoned now.  "
-    "[default: drain all at once and leave them cordoned]",
+    help="Drain at most K nodes at a time, and uncordon each afterwards. A node that is cordoned now is "
+    "skipped, unless it is named.  [default: drain all at once and leave them cordoned]",
 )
 @click.option(
     "--leave-unmovable",
@@ -99,12 +99,10 @@ def drain(
     if all_nodes and not rolling:
         raise click.UsageError("--all-nodes requires --rolling K")
     with operation(instances, cli_options) as (cluster, search):
-        if all_nodes:
-            nodes += tuple(node.name for node in cluster.snapshot.nodes)
         result = changes.drain(
             cluster,
             nodes or None,
-            selector=labels,
+            selector="" if all_nodes else labels,  # the empty selector matches every node
             rolling=rolling,
             leave_unmovable=leave_unmovable,
             moves=moves_of(cli_options),

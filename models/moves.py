@@ -7,13 +7,13 @@ is bound to another node. `framework.rules.movable` decides which pods may move.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
+from pydantic import field_validator
+
+from .eviction_limits import PodSelector
 from .plan import Step
 from .plan_model import PlanModel
-
-if TYPE_CHECKING:
-    from .eviction_limits import PodSelector
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,6 +36,32 @@ class MoveOptions:
     ignore_host_path: bool = False
     ignore_annotations: bool = False
     never_move: tuple[PodSelector, ...] = ()
+
+
+class RecordedMoveOptions(PlanModel):
+    """The `MoveOptions` of an answer, with the selectors as text."""
+
+    delete_emptydir_data: bool
+    ignore_host_path: bool
+    ignore_annotations: bool
+    never_move: tuple[str, ...]
+
+    @field_validator("never_move")
+    @classmethod
+    def _require_selectors(cls, texts: tuple[str, ...]) -> tuple[str, ...]:
+        for text in filter(None, texts):
+            PodSelector.parse(text)
+        return texts
+
+    @classmethod
+    def of(cls, options: MoveOptions) -> RecordedMoveOptions:
+        """Record some options."""
+        return cls.model_validate(vars(options) | {"never_move": tuple(map(str, options.never_move))})
+
+    def options(self) -> MoveOptions:
+        """Return the options."""
+        selectors = tuple(PodSelector.parse(text) if text else PodSelector("") for text in self.never_move)
+        return MoveOptions(**vars(self) | {"never_move": selectors})
 
 
 class MoveStep(Step):

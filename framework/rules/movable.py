@@ -29,7 +29,7 @@ from ..index.caches import Dependency, cached
 from ..index.podinfo import without_gated_fields
 from .eviction_budgets import budgets_covering
 from .eviction_units import eviction_units
-from .protection import do_not_disrupt, local_data
+from .protection import do_not_disrupt, keeps_data_on_host
 from .shared_volumes import merged_sets, volume_sharers
 
 if TYPE_CHECKING:
@@ -269,10 +269,11 @@ def reasons_against(cluster: Cluster, i: int, options: MoveOptions) -> Iterator[
             yield "safe-to-evict"
         if do_not_disrupt(pod, cluster.snapshot.now):
             yield "do-not-disrupt"
-    if pod.spec.volumes and (volumes := local_data(pod)):
-        if not options.delete_emptydir_data and any(v.empty_dir is not None for v in volumes):
+    if pod.spec.volumes:
+        # Like `kubectl drain`, this ignores the medium and the autoscaler's annotations.
+        if not options.delete_emptydir_data and any(v.empty_dir is not None for v in pod.spec.volumes):
             yield "empty-dir"
-        if not options.ignore_host_path and any(v.host_path is not None for v in volumes):
+        if not options.ignore_host_path and keeps_data_on_host(pod):
             yield "host-path"
     if template and template.spec.node_name:
         yield "names-node"

@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from datetime import datetime
 
     from ...models.kubernetes.pod import Pod
-    from ...models.kubernetes.volumes import Volume
     from ...models.moves import MoveOptions
     from ...models.snapshot import Snapshot
 
@@ -56,17 +55,12 @@ def why_protected(pod: Pod, now: datetime) -> str | None:
     return "it has no controller to recreate it" if metadata.uid and metadata.controller is None else None
 
 
-def local_data(pod: Pod) -> list[Volume]:
-    """Return the emptyDir and hostPath volumes that are neither in memory nor declared safe to lose."""
+def keeps_data_on_host(pod: Pod) -> bool:
+    """Whether a pod has a hostPath volume that is not declared safe to lose."""
     annotations = pod.metadata.annotations
-    if annotations.get(SAFE_TO_EVICT) == "true":
-        return []
     safe = annotations.get(SAFE_LOCAL_VOLUMES, "").split(",")
-    return [
-        v
-        for v in pod.spec.volumes
-        if v.name not in safe and (v.host_path or (v.empty_dir and v.empty_dir.medium != "Memory"))
-    ]
+    has_data = any(volume.host_path and volume.name not in safe for volume in pod.spec.volumes)
+    return has_data and annotations.get(SAFE_TO_EVICT) != "true"
 
 
 def protected_nodes(snapshot: Snapshot, options: MoveOptions) -> dict[str, str]:

@@ -242,6 +242,8 @@ class Drain(MoveAnswer):
         Unless the drain is possible, the state of each of its nodes on which evicted pods would never end.
     uncordoned : tuple of str
         Nodes that are cordoned in the input and that a possible rolling drain leaves schedulable.
+    skipped : tuple of str
+        Selected nodes that a rolling drain leaves alone, because they are cordoned and were not named.
     in_name_order : DrainBaseline
         The baseline for comparison.
     exposure : Exposure
@@ -260,11 +262,12 @@ class Drain(MoveAnswer):
     obstacles: tuple[Obstacle, ...]
     once_open: Verdict | None
     uncordoned: tuple[str, ...]
+    skipped: tuple[str, ...] = ()
     in_name_order: DrainBaseline
     fixes: tuple[DrainFix, ...] | None = None
     unconfirmed: tuple[DrainFix, ...] = ()
 
-    omitted_if_empty = (*MoveAnswer.omitted_if_empty, "unconfirmed")
+    omitted_if_empty = (*MoveAnswer.omitted_if_empty, "unconfirmed", "skipped")
     down: dict[str, str] = {}
     exposure: Exposure = Exposure()
     assumptions: tuple[str, ...] = ()

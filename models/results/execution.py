@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
+from ..moves import RecordedMoveOptions
 from ..node_precondition import NodePrecondition
 from ..plan_model import DocumentModel, PlanModel
 
@@ -118,10 +119,12 @@ class Execution(PlanModel):
 class MoveAnswer(DocumentModel):
     """An answer that moves running pods. `execution` is omitted if there is nothing to apply.
 
-    `omitted_steps` are the optional steps for which the time limit left no time.
+    `omitted_steps` are the optional steps for which the time limit left no time. `move_options` decided
+    which pods could move; answers of earlier releases lack them.
     """
 
     execution: Execution | None = None
     omitted_steps: tuple[str, ...] = ()
+    move_options: RecordedMoveOptions | None = None
 
-    omitted_if_empty: ClassVar[tuple[str, ...]] = ("execution", "omitted_steps")
+    omitted_if_empty: ClassVar[tuple[str, ...]] = ("execution", "omitted_steps", "move_options")

@@ -75,7 +75,7 @@ def move_cluster_for_steps(
     index, which saves time.
     """
     evicted, snapshot = {step.leave for step in steps}, with_later_uncordons(snapshot, steps)
-    # The answer does not record its options, so let any pod move that the steps evict.
+    # Let any pod move that the steps evict; `protection` checks the answer's own options.
     options = MoveOptions(ignore_annotations=True, delete_emptydir_data=True, ignore_host_path=True)
     # This limit forbids preemption. The evictions in the steps are moves, which do not count toward it.
     cluster = build_cluster(

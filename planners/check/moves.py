@@ -1,7 +1,7 @@
 """Check the result of a drain, rebalance or consolidation by replaying its steps.
 
-These documents do not record the options that decided which pods may move. The check therefore lets a pod
-move if any option would allow it, unless the document lists it as staying.
+`protection` checks which pods may move under the answer's options. The replay lets a pod move if any option
+would allow it, unless the document lists it as staying.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ from .answers import Finding
 from .move_answers import emptied_nodes, with_purchases
 from .move_totals import ReplayedMoves, check_rebalance_totals, has_other_pods_or_nodes
 from .planner_bounds import PlannerBounds
+from .protection import broken_protections
 from .purchases import check_consolidation_totals, pending_pods
 from .recounted import other_fields
 
@@ -37,13 +38,17 @@ if TYPE_CHECKING:
 _EVERY_STEP: Final = "every step passes every filter and keeps every PDB"
 _EMPTY: Final = "every node is cordoned and then empty"
 _NEVER_MOVE: Final = "never-move"
-_CHECKED: Final = ("instance", "optimal", "heuristic", "certificates", "premises")
+_CHECKED: Final = ("instance", "optimal", "heuristic", "certificates", "premises", "move_options")
 
 
 def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
     """Check a move answer against its input, or against a later snapshot of the cluster."""
     if stale := _why_outdated(snapshot, answer):
         return [Finding("the pods match the answer", False, stale)]
+    if problem := next(broken_protections(snapshot, answer), ""):
+        return [
+            Finding("no protected pod or node is disrupted", False, f"{problem}; compute the answer again")
+        ]
     if isinstance(answer, Drain):
         return check_drain(snapshot, answer)
     if problem := _why_not_emptied(snapshot, emptied_nodes(answer), answer.optimal.steps):
@@ -124,7 +129,7 @@ def check_drain(snapshot: Snapshot, document: Drain) -> list[Finding]:
 
 
 def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
-    checked = ("instance", "nodes", "rolling", "verdict", "steps", "stages", "moves", "waits")
+    checked = ("instance", "nodes", "rolling", "verdict", "steps", "stages", "moves", "waits", "move_options")
     if document.verdict != "possible":
         yield Finding(
             f"the drain is {document.verdict}", None, "no steps to replay: relies on `kubestow drain`"
@@ -139,10 +144,10 @@ def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
         yield Finding(_EMPTY, False, problem)
         return
     reasons = {each.reason for each in document.staying}
-    if _NEVER_MOVE in reasons:
+    if document.move_options is None and _NEVER_MOVE in reasons:
         yield Finding(_EVERY_STEP, None, "--never-move is not in the document")
         return
-    options = _options_allowing(reasons)
+    options = document.move_options.options() if document.move_options else _options_allowing(reasons)
     # A drain's task normally lets only the pods of the drained nodes move. The steps may also evict members
     # of the same gangs from other nodes, so pass every evicted pod as one of the `companions`.
     evicted = {step.mark for step in document.steps if step.mark}

@@ -73,6 +73,9 @@ def _uncordoned(answer: Drain) -> Iterator[RenderableType]:
     if nodes:
         phrase = "node is cordoned now and comes" if len(nodes) == 1 else "nodes are cordoned now and come"
         yield Text(f"  {len(nodes)} {phrase} back schedulable: {listed(nodes, 3)}")
+    if nodes := answer.skipped:
+        skipped = f"skipped {count(len(nodes), 'cordoned node')}: {listed(nodes, 3)}"
+        yield Indented(Text(f"{skipped}; name a node to drain and uncordon it"), 2)
 
 
 def _verdict(answer: Drain) -> str:

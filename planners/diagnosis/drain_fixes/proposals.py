@@ -59,7 +59,8 @@ def for_waiting(attempt: Attempt) -> Iterator[Proposal]:
     """Yield the changes that let pods wait for their node: a rolling drain, and then looser PDBs."""
     answer = attempt.answer
     if answer.rolling is None:
-        if not answer.down:  # no uncordoning brings such a node back
+        # No uncordoning brings back a node that is down, and a skipped node would not be drained.
+        if not (answer.down or attempt.options.foreign_cordons):
             yield Proposal(_flag_steps("--rolling 1"), options=replace(attempt.options, rolling=1))
     elif refused := Counter(each.budget for each in answer.in_name_order.refused):
         limits = (

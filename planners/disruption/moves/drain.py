@@ -84,6 +84,7 @@ def plan_drain(
         If the cluster needs a feature that this release does not support.
     """
     search = search or SolveOptions()
+    nodes = [name for name in nodes if name not in wanted.skipped]
     timetable = timetable or Timetable(search.time_limit)
     with timetable:
         with bulk_allocation():
@@ -152,6 +153,7 @@ def _document(
         uncordoned=tuple(map(task.name, sorted(task.initially_cordoned)))
         if drain_search.changes is not None
         else (),
+        skipped=task.options.skipped,
         in_name_order=baseline,
         exposure=exposure_after(task, changes),
         assumptions=tuple(drain_assumptions(snapshot, task, possible=drain_search.changes is not None)),

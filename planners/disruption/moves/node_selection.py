@@ -7,11 +7,13 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
 from ....models.errors import InputError
+from ....models.lifecycle.node_factory import CORDON_TAINT
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ....models.kubernetes.label_selectors import CompiledSelector
+    from ....models.kubernetes.node import Node
     from ....models.snapshot import Snapshot
 
 
@@ -30,7 +32,7 @@ def chosen_nodes(
         raise InputError(
             snapshot.name, "", "", "has no Nodes; `kubestow snapshot -o cluster.json` makes a full dump"
         )
-    names = [re.sub("^(no|nodes?)/", "", name) for name in names]
+    names = list(map(_node_name, names))
     for name in names:
         if name not in existing:
             near = get_close_matches(name, existing, n=1)
@@ -44,3 +46,20 @@ def chosen_nodes(
     if not selected:
         raise InputError(snapshot.name, "", "", "no node has these labels")
     return selected
+
+
+def cordoned_by_others(
+    snapshot: Snapshot, selected: Collection[str], names: Collection[str]
+) -> tuple[str, ...]:
+    """Return the selected nodes that are cordoned and not named. A rolling drain would reopen them."""
+    unnamed = set(selected).difference(map(_node_name, names))
+    return tuple(node.name for node in snapshot.nodes if node.name in unnamed and is_cordoned(node))
+
+
+def is_cordoned(node: Node) -> bool:
+    """Whether a node is unschedulable, or has the taint of a cordon."""
+    return node.spec.unschedulable or any(taint.key == CORDON_TAINT.key for taint in node.spec.taints)
+
+
+def _node_name(argument: str) -> str:
+    return re.sub("^(no|nodes?)/", "", argument)

@@ -12,14 +12,14 @@ from ....framework.planning.moves.moving import move_cluster_from
 from ....framework.rules.supported import require_supported
 from ....framework.state.moves import Leave
 from ....framework.state.state import State
-from ....models.lifecycle.node_factory import CORDON_TAINT, cordoned
+from ....models.lifecycle.node_factory import cordoned
 from ....models.moves import MoveOptions
+from .node_selection import is_cordoned
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from ....framework.planning.moves.moving import MoveCluster
-    from ....models.kubernetes.node import Node
     from ....models.progress import ProgressListener
     from ....models.snapshot import Snapshot
 
@@ -35,11 +35,19 @@ class DrainOptions:
     leave_unmovable : bool
         Whether pods that may not move stay, and the nodes count as empty without them.
     moves : MoveOptions
+    foreign_cordons : tuple of str
+        Nodes whose cordon is not the user's to lift. A rolling drain skips them.
     """
 
     rolling: int | None = None
     leave_unmovable: bool = False
     moves: MoveOptions = field(default_factory=MoveOptions)
+    foreign_cordons: tuple[str, ...] = ()
+
+    @property
+    def skipped(self) -> tuple[str, ...]:
+        """The selected nodes that are left alone."""
+        return self.foreign_cordons if self.rolling else ()
 
 
 @dataclass(frozen=True, eq=False)
@@ -148,7 +156,7 @@ def task_of(
     cordoned_names: frozenset[str] = frozenset()
     if options.rolling:
         cordoned_names = frozenset(
-            node.name for node in snapshot.nodes if node.name in names and _is_cordoned(node)
+            node.name for node in snapshot.nodes if node.name in names and is_cordoned(node)
         )
     # In a rolling drain, cordons change from step to step, so the move rules track them instead.
     changed = (
@@ -171,7 +179,3 @@ def task_of(
         frozenset(cluster.node_index[name] for name in cordoned_names),
         options,
     )
-
-
-def _is_cordoned(node: Node) -> bool:
-    return node.spec.unschedulable or any(taint.key == CORDON_TAINT.key for taint in node.spec.taints)
