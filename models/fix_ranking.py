@@ -22,11 +22,12 @@ BUDGET_DROPPED: Final = "budgetDropped"
 
 
 class Concession(IntEnum):
-    """How far a change departs from the user's intent: not at all, by a limit or purchase, or by a rule."""
+    """How far a change departs from the user's intent: by a limit or purchase, a rule, or lost work."""
 
     NONE = 0
     ADJUSTS = 1
     DROPS = 2
+    DESTROYS = 3
 
 
 _KEEPING: Final = frozenset(
@@ -64,6 +65,16 @@ OVERCOMMIT: Final = (
     "the memory limit stays higher, and pods that use more than they request are evicted first"
 )
 """The consequence of lowering a request that equalled its limit. It drops no rule either."""
+RECREATE_OUTAGE: Final = "all running pods of the Deployment stop before the new ones start"
+"""The consequence of editing a template under the strategy `Recreate`, which counts as dropping a rule."""
+JOB_RESTARTS: Final = "the Job must be created again, which stops its pods and repeats its finished work"
+POD_RESTARTS: Final = "the moved pod of a Job starts its work again"
+MAY_STILL_RUN: Final = (
+    "the pod may still run and write beside its replacement, so confirm that it has stopped"
+)
+DATA_LOST: Final = "the data in emptyDir volumes is lost"
+_DESTRUCTIVE: Final = (JOB_RESTARTS, POD_RESTARTS, MAY_STILL_RUN, DATA_LOST)
+"""The consequences that cannot be undone. A fix with one of them comes after all others."""
 MANAGED_COST: Final = 4
 """What a change's rank adds to its cost if only the manager of its object keeps it from being confirmed."""
 
@@ -91,11 +102,12 @@ class RankedStep(Protocol):
 class Rank(NamedTuple):
     """The sort key of a fix, lowest first.
 
-    A fix `falls_short` if its rollout stalls, kube-scheduler does not follow it, or pods stop meanwhile.
-    It `is_partial` if it places only some of the pods, and `is_one_off` if it keeps the user's intent by a
-    move, after which the next pod may wait for the same reason.
+    A fix `destroys` work or data, or does not. It `falls_short` if its rollout stalls, kube-scheduler does
+    not follow it, or pods stop meanwhile. It `is_partial` if it places only some of the pods, and
+    `is_one_off` if it keeps the user's intent by a move, after which the next pod may wait again.
     """
 
+    destroys: bool
     falls_short: bool
     drops_rule: bool
     is_partial: bool
@@ -109,8 +121,15 @@ def _drops_rule(step: RankedStep) -> bool:
     return bool(step.loss) and step.loss not in (OUTAGE, OVERCOMMIT)
 
 
-def concession_of(steps: Iterable[RankedStep]) -> Concession:
+def destroys(steps: Iterable[RankedStep]) -> bool:
+    """Whether some steps have a consequence that cannot be undone."""
+    return any(text in step.loss for step in steps if step.loss for text in _DESTRUCTIVE)
+
+
+def concession_of(steps: Collection[RankedStep]) -> Concession:
     """Return the largest concession of some steps."""
+    if destroys(steps):
+        return Concession.DESTROYS
     others = (step for step in steps if step.loss or not (step.supplies or step.kind in _KEEPING))
     return max(
         (Concession.DROPS if _drops_rule(step) else Concession.ADJUSTS for step in others),
@@ -122,6 +141,7 @@ def rank_of(steps: Collection[RankedStep], *, falls_short: bool = False, is_part
     """Return the rank of a fix."""
     concession = concession_of(steps)
     return Rank(
+        destroys=concession is Concession.DESTROYS,
         falls_short=falls_short,
         drops_rule=concession is Concession.DROPS,
         is_partial=is_partial,

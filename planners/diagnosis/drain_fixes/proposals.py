@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Final
 
-from ....models.fix_ranking import BUDGET_SELECTOR, OPTION, REPLICAS
+from ....models.fix_ranking import BUDGET_SELECTOR, DATA_LOST, OPTION, REPLICAS
 from ....models.inputs.changes import Patch, ScaleWorkload
 from ....models.inputs.step_costs import BUDGET, DEFAULT_COSTS
 from ....models.pending import SuggestedStep
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .attempt import Attempt
 
 _LOSS_BY_FLAG: Final = {
-    "--delete-emptydir-data": "the data in emptyDir volumes is lost",
+    "--delete-emptydir-data": DATA_LOST,
     "--ignore-host-path": "the data in hostPath volumes stays behind",
     "--ignore-annotations": "pods that asked not to be evicted restart",
 }

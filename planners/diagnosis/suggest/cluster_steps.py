@@ -24,6 +24,7 @@ from ....framework.rules.budgets import budgets
 from ....framework.rules.spread import hard_constraints
 from ....instances.node_groups.shapes import shapes_of
 from ....models.errors import KubestowError
+from ....models.fix_ranking import MAY_STILL_RUN
 from ....models.inputs import step_costs
 from ....models.inputs.changes import (
     COPY_OF_NODE_PREFIX,
@@ -40,6 +41,7 @@ from ....models.lifecycle.node_states import faults_of, has_started, is_down, no
 from ...causes.scopes import required_terms
 from ..edits import at, on_item, set_to
 from ..why.spread_counts import spread_counts
+from .destruction import may_still_run
 from .pod_steps import changes_spread_counts, honours_taints, pods_with_profile
 from .step import Step
 
@@ -111,6 +113,7 @@ def _force_delete_steps(inputs: StepInputs) -> dict[str, list[Step]]:
             text=f"force-delete it from {host}: it is terminating",
             series=f"{step_costs.TERMINATING} {info.key}",
             change=DeletePod(f"pod/{info.key}"),
+            drawback=MAY_STILL_RUN if may_still_run(inputs.owners, info.pod) else None,
             may_harm=may_harm,
             may_harm_subject=may_harm_subject,
         )

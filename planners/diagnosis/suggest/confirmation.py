@@ -112,7 +112,9 @@ def _with_harm(step: Step, cluster: Cluster, victims: Iterable[str], *, violates
     if step.kind != PRIORITY:
         return step
     if any(is_tied_to_node(cluster, cluster.pod_index[key]) for key in victims if key in cluster.pod_index):
-        return replace(step, supplies=False, drawback=STRANDED_VICTIM)
+        return replace(
+            step, supplies=False, drawback=", and ".join(filter(None, (step.drawback, STRANDED_VICTIM)))
+        )
     return replace(step, supplies=False) if violates else step
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from ....framework.rules.preemptor_priority import is_leaving
 from ....models.eviction_limits import EvictionLimits
-from ....models.fix_ranking import concession_of
+from ....models.fix_ranking import concession_of, destroys
 from ....models.inputs.step_costs import ADD_NODE, TERMINATING
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.lifecycle.pod_removal import without_pods
@@ -180,13 +180,18 @@ def _likely_fix(question: SuggestQuestion, cause: PendingCause, confirmation: Co
     menu = question.menu = menu_of(inputs)
     deletions = tuple(step for step in menu.steps if step.kind == TERMINATING and step.object in stuck)
     sets = [deletions] if deletions else candidates(inputs, menu, question.before)
+    if destroys(deletions):  # a repaired node ends its pods safely
+        ending = {step.change for step in deletions}
+        sets += filter(
+            None, [tuple(step for step in menu.steps if any(each in ending for each in step.consequences))]
+        )
     issues = (each for each in (cause.fact.tree() if cause.fact else ()) if each.rule == "node-issue")
     named = {f"Node {each.objects[0]}" for each in issues}
 
     def is_guess(steps: Sequence[Step]) -> bool:
         return not (steps[0].subject_only or (steps[0].object in named and steps[0].kind != ADD_NODE))
 
-    for steps in sorted(sets, key=is_guess)[:_MAX_TRIES]:
+    for steps in sorted(sets, key=lambda steps: (destroys(steps), is_guess(steps)))[:_MAX_TRIES]:
         tried = confirmation.of(steps, inputs)
         if tried and (tried.places or tried.stalls):
             return [tried]

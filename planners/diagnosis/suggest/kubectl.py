@@ -17,6 +17,7 @@ from hashlib import sha256
 from shlex import quote
 from typing import TYPE_CHECKING, Any, Final
 
+from ....models.fix_ranking import JOB_RESTARTS
 from ....models.inputs.changes import (
     COPY_OF_NODE_PREFIX,
     AddNodes,
@@ -30,8 +31,9 @@ from ....models.kubernetes.kueue import QUEUE
 from ....models.kubernetes.volcano import TASK, VolcanoJob, VolcanoQueue
 from ....models.kubernetes.workload_kinds import BUILT_IN_KINDS, KindTable
 from ....models.lifecycle.node_states import faults_of, is_down
-from ....models.lifecycle.owners import is_built_in
+from ....models.lifecycle.owners import Owners, is_built_in
 from .change_sets import difference
+from .destruction import may_still_run, template_edit_loss
 from .gang_fields import resized_source, volcano_job
 from .managers import Managers
 from .templates import (
@@ -169,7 +171,11 @@ def _lines(snapshot: Snapshot, change: Change, manager: Manager | None) -> Itera
         ]:
             yield _pending_deletion(pending[0])
         case DeletePod(target):
-            yield f"kubectl delete pod {_name_arguments(target)} --grace-period=0 --force {_NO_PROMPT}"
+            deletion = f"kubectl delete pod {_name_arguments(target)} --grace-period=0 --force {_NO_PROMPT}"
+            if any(f"pod/{p.key}" == target and may_still_run(Owners(snapshot), p) for p in snapshot.pods):
+                yield f"# only once its containers have stopped, or its node is powered off: {deletion}"
+            else:
+                yield deletion
         case AddNodes(source, count):
             plural = "" if count == 1 else "s"
             kind = "like" if source.startswith(COPY_OF_NODE_PREFIX) else "of group"
@@ -390,7 +396,10 @@ def _pod_lines(
             yield f"# later pods of {_escape(f'{controller.kind}/{controller.name}')} need the toleration too"
         yield from _toleration_lines(pod, stored_spec["tolerations"], patch["tolerations"])
     elif owner:
-        yield from _workload_lines(owner.workload, pod, of_template, requests)
+        lines = _workload_lines(owner.workload, pod, of_template, requests)
+        if template_edit_loss(snapshot, pod)[0] == JOB_RESTARTS:  # pasting the commands must not lose work
+            lines = (line if line[0] == "#" else "# " + line.replace("\n", "\n# ") for line in lines)
+        yield from lines
     elif controller:
         workload = _escape(f"{controller.kind}/{controller.name}")
         yield from _manual_lines(snapshot, pod, workload, patch, amounts)
@@ -481,13 +490,17 @@ def _replacement(
 
     The copy gets the merge `patches`, and then `kubectl set resources` with each of `requests`. It replaces
     the object only if the server first accepts it in a dry run under another name.
+
+    Copies hold the pod's environment, so they are kept in a private folder. That is removed, unless the
+    object was deleted and could not be created again.
     """
     stem = f"{_name(item.name)[:40]}-{_digest(repr((item.key, patches, requests)))}"
     edits = [_patch("--local -f -", patch) for patch in patches]
     edits += [[f"kubectl set resources --local -f - {request}"] for request in requests]
     edits.append(_patch("--local -f -", {"metadata": {"name": "kubestow-dry-run"}}))
     # Each edit reads the file of the one before. If one fails, the later files are empty and are refused.
-    files = [*(f"{stem}-{k}.json" for k in range(1, len(edits))), f"{stem}-dry-run.json"]
+    files = [*(f"{stem}/{k}.json" for k in range(1, len(edits))), f"{stem}/dry-run.json"]
+    yield f"mkdir -p -m 700 {stem}"
     for k, (*writing, edit) in enumerate(edits):
         yield from writing
         command = (
@@ -497,3 +510,4 @@ def _replacement(
         )
         yield f"{command} -o json > {files[k]}"
     yield f"kubectl create --dry-run=server -f {files[-1]} && kubectl replace --force -f {files[-2]}"
+    yield f"kubectl get {_object(item)} -o name && rm -r {stem}"

@@ -17,9 +17,10 @@ from ....framework.planning.moves.moving import move_cluster_from
 from ....framework.planning.moves.ready_replicas import ReadyReplicas
 from ....framework.planning.packing import first_node
 from ....framework.state.state import State
-from ....models.fix_ranking import OUTAGE
+from ....models.fix_ranking import OUTAGE, POD_RESTARTS
 from ....models.inputs import step_costs
 from ....models.inputs.changes import DeletePod
+from ....models.kubernetes.workload_kinds import KindTable
 from ....models.moves import MoveOptions
 from .pod_steps import pods_with_profile
 from .step import Step
@@ -73,8 +74,17 @@ def move_step(cluster: Cluster, v: int, level: int = 1) -> Step:
         may_harm=True,
         may_harm_subject=True,
         moved_pod=info.key,
-        drawback=OUTAGE if has_outage else None,
+        drawback=POD_RESTARTS if _loses_work(cluster, v) else OUTAGE if has_outage else None,
     )
+
+
+def _loses_work(cluster: Cluster, v: int) -> bool:
+    return _kinds(cluster).controller_row(cluster.pods[v].pod).manages == "completions"
+
+
+@cached(Dependency.SNAPSHOT)
+def _kinds(cluster: Cluster) -> KindTable:
+    return KindTable(cluster.snapshot.custom_resources)
 
 
 @cached(Dependency.SNAPSHOT)
@@ -87,8 +97,8 @@ def _blocking_pods(
 ) -> list[int]:
     """Return the pods on some nodes whose removal frees enough capacity for pod i, smallest first.
 
-    A workload's only replica comes last. With `costs`, assume that its steps also lower the requests and
-    force-delete terminating pods.
+    A workload's only replica comes later, and a Job's pod last. With `costs`, assume that its steps also
+    lower the requests and force-delete terminating pods.
     """
     request = np.array(cluster.pods[i].request)[:, None]
     # By resource and node, the amount by which the request exceeds the free capacity.
@@ -110,7 +120,14 @@ def _blocking_pods(
         and not info.terminating
         and (np.asarray(cluster.usage[info.index]) >= shortage[:, info.initial_node]).all()
     )
-    ranked = sorted(sufficient, key=lambda info: (info.index in _only_replicas(cluster), *info.request))
+    ranked = sorted(
+        sufficient,
+        key=lambda info: (
+            _loses_work(cluster, info.index),
+            info.index in _only_replicas(cluster),
+            *info.request,
+        ),
+    )
     return [info.index for info in ranked[:_MAX_EXAMINED]]
 
 

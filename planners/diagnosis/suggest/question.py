@@ -46,6 +46,7 @@ from .blocking import core_of, steps_affecting
 from .change_sets import change_set_of, changed_fields
 from .cluster_steps import cluster_steps, node_group_names
 from .confirmation import Confirmation
+from .destruction import TemplateEdits
 from .extensions import candidates, quick_trial
 from .fewest_moves import FewestMoves
 from .group_steps import group_steps, priority_steps
@@ -413,7 +414,8 @@ def menu_of(inputs: StepInputs) -> Menu:
         costs = ((step, inputs.costs.of(step.kind)) for step in chain(*sources))
         return [replace(step, cost=step.units * cost) for step, cost in costs if cost is not None]
 
-    own_steps = priced(pod_steps(inputs))
+    edits = TemplateEdits(inputs)
+    own_steps = priced(edits.judged(pod_steps(inputs)))
     quotas = list(quota_steps(inputs))
     if requeueing := [step for step in own_steps if step.via_controller]:  # they open other flavors' quotas
         snapshot = retranslated(changed_fields(inputs.snapshot, requeueing), creating=())
@@ -421,6 +423,7 @@ def menu_of(inputs: StepInputs) -> Menu:
         known = {step.series for step in quotas}
         further = quota_steps(replace(inputs, snapshot=snapshot, subject=subject))
         quotas += [step for step in further if step.series not in known]
-    others = (steps(inputs) for steps in (request_steps, group_steps, priority_steps, cluster_steps))
+    requests, priorities = edits.judged(request_steps(inputs)), edits.judged(priority_steps(inputs))
+    others = requests, group_steps(inputs), priorities, cluster_steps(inputs)
     rollouts = chain(rollout_steps(inputs), resume_steps(inputs), recreate_steps(inputs))
     return Menu((*own_steps, *priced(*others, quotas, move_steps(inputs), rollouts)))

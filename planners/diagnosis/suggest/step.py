@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from ....models.fix_ranking import LOSSES, Rank, rank_of
+from ....models.fix_ranking import LOSSES, Concession, Rank, destroys, rank_of
 from ....models.lifecycle.daemons import belongs_to_node, is_daemon
 from ....models.lifecycle.owners import Owners, owner_key
 from ....models.pending import SuggestedStep
@@ -190,9 +190,10 @@ class StepInputs:
     def rank(
         self, steps: Collection[RankedStep], *, falls_short: bool = False, is_partial: bool = False
     ) -> Rank:
-        """Return the rank of some steps. A user's own costs replace the default view of what is given up."""
+        """Return the rank of some steps. A user's own costs replace all classes but that of destruction."""
         if self.costs.has_own_prices:
-            return rank_of((), falls_short=falls_short)._replace(cost=sum(step.cost for step in steps))
+            rank = rank_of((), falls_short=falls_short)._replace(cost=sum(step.cost for step in steps))
+            return rank._replace(destroys=True, concession=Concession.DESTROYS) if destroys(steps) else rank
         return rank_of(steps, falls_short=falls_short, is_partial=is_partial)
 
     def class_name(self, info: PodInfo) -> str:
