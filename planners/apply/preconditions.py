@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from ...framework.index.cluster import Cluster
     from ...models.kubernetes.pod import PodSpec
     from ...models.plan import Plan, Step
+    from ...models.plan_objects import PlanObjects
     from ...models.snapshot import Snapshot
 
 
@@ -24,8 +25,18 @@ def with_preconditions(plan: Plan, cluster: Cluster) -> Plan:
     if plan.objects is None or not all(pod.uid or pod.needs_admission for pod in plan.objects.pods):
         return plan
     snapshot = cluster.snapshot
-    bypassed = {key for pod in plan.objects.pods if pod.needs_deletion for key in pod.budgets}
-    budgets = (
+    update = {
+        "preconditions": preconditions(snapshot, plan.steps),
+        "budget_preconditions": budget_preconditions(snapshot, plan.objects),
+        "open_nodes": open_nodes(cluster, plan),
+    }
+    return with_dependants_deferred(plan, snapshot).model_copy(update=update)
+
+
+def budget_preconditions(snapshot: Snapshot, objects: PlanObjects) -> tuple[BudgetPrecondition, ...]:
+    """Describe the PDBs of the victims that only a deletion can remove."""
+    bypassed = {key for pod in objects.pods if pod.needs_deletion for key in pod.budgets}
+    return tuple(
         BudgetPrecondition(
             budget=budget.key,
             allowed=budget.status.disruptions_allowed or 0,
@@ -34,12 +45,6 @@ def with_preconditions(plan: Plan, cluster: Cluster) -> Plan:
         for budget in snapshot.pod_disruption_budgets
         if budget.key in bypassed
     )
-    update = {
-        "preconditions": preconditions(snapshot, plan.steps),
-        "budget_preconditions": tuple(budgets),
-        "open_nodes": open_nodes(cluster, plan),
-    }
-    return with_dependants_deferred(plan, snapshot).model_copy(update=update)
 
 
 def preconditions(

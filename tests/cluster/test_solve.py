@@ -5,11 +5,27 @@ import re
 
 import pytest
 from support.control_plane.client import poll_until
-from support.control_plane.objects import PVC_SPEC, USES_GPU, bare_pod, gpu, node, resource, workload
+from support.control_plane.objects import (
+    HOST,
+    PVC_SPEC,
+    USES_GPU,
+    bare_pod,
+    budget,
+    gpu,
+    node,
+    resource,
+    selector,
+    workload,
+)
 from support.fakes.lossy_kubectl import lossy_kubectl
 from support.paths import ROOT
 
 import kubestow as ks
+
+STALE_PDBS = (
+    "kubectl get pdb -A -o go-template='{{range .items}}"
+    "{{ne (print .metadata.generation) (print .status.observedGeneration)}}{{end}}'"
+)
 
 
 @pytest.fixture
@@ -135,3 +151,56 @@ def test_no_member_of_a_gang_is_bound_while_its_victim_stays(paused_cluster):
         await_output("wait until pod")
         assert paused_cluster.nodes_of("vip") + paused_cluster.nodes_of("small") == ["", ""]
     assert all(paused_cluster.nodes_of("vip") + paused_cluster.nodes_of("small"))
+
+
+@pytest.mark.parametrize("n_budgets", [1, 2])
+def test_deletion_past_pdbs_needs_the_option_and_unchanged_pdbs(n_budgets, paused_cluster):
+    def pdb(name, **spec):
+        return budget("api", **spec) | {"metadata": {"name": name}}
+
+    def await_status():
+        poll_until(lambda: "true" not in paused_cluster.shell(STALE_PDBS).stdout)
+
+    paused_cluster.add(*(pdb(f"pdb-{k}", minAvailable=1) for k in range(n_budgets)))
+    await_status()
+    plan = paused_cluster.ask("solve")
+    paused_cluster.kubestow("apply-plan", paused_cluster.save(plan), code=2)
+    paused_cluster.shell("""kubectl patch pdb pdb-0 -n shop --type merge -p '{"spec":{"minAvailable":2}}'""")
+    assert "PodDisruptionBudget shop/pdb-0 has" in paused_cluster.apply(plan, "--bypass-pdbs", code=1).stderr
+    paused_cluster.shell("""kubectl patch pdb pdb-0 -n shop --type merge -p '{"spec":{"minAvailable":1}}'""")
+    paused_cluster.add(pdb("late", maxUnavailable=0))
+    await_status()
+    assert "shop/late now covers the pod" in paused_cluster.apply(plan, "--bypass-pdbs", code=1).stderr
+    assert paused_cluster.nodes_of("api") == ["n1"]
+    paused_cluster.shell("kubectl delete pdb late -n shop")
+    paused_cluster.apply(plan, "--bypass-pdbs")
+    assert paused_cluster.nodes_of("vip") == ["n1"]
+
+
+def test_plan_is_refused_before_any_change_if_a_new_pdb_refuses(paused_cluster):
+    plan = paused_cluster.ask("solve")
+    paused_cluster.add(budget("api", minAvailable=1))
+    assert "nothing was changed" in paused_cluster.apply(plan, code=1, WAIT_SECONDS="1").stderr
+
+
+def test_spread_rule_does_not_close_nodes_that_the_pod_cannot_use(cluster):
+    cluster.add(node("n1"), gpu("n1"))
+    cluster.run(workload("holder", 1000, **USES_GPU))
+    cluster.add(node("n2"), node("n3"))
+    spread = {
+        "maxSkew": 1,
+        "topologyKey": HOST,
+        "whenUnsatisfiable": "DoNotSchedule",
+        "labelSelector": selector("vip"),
+    }
+    cluster.add(
+        bare_pod("vip", 1000, priorityClassName="high", topologySpreadConstraints=[spread], **USES_GPU)
+    )
+    cluster.await_unschedulable("vip")
+    plan = cluster.ask("solve")
+    cluster.plane.kubelet.frozen.add("n1")
+    with cluster.applying(plan) as await_output:
+        await_output("wait until pod")
+        assert cluster.nodes_with_hold_taint() == ["n1"]
+        cluster.run(bare_pod("arrival", 10))
+    cluster.await_running("vip")

@@ -30,7 +30,7 @@ ON_EVENTS = {
 }
 # In this order, each command finds the files of the earlier ones. The second study only resumes.
 ON_SAVED_FILES = [
-    *("check plan.json", "apply-plan plan.json -o script", "study c.json -o csv"),
+    *("check plan.json", "apply-plan plan.json --accept-conditions -o script", "study c.json -o csv"),
     *(f"study study.yaml --into runs --workers 1 --rows ROWS -o {form}" for form in ("table", "json")),
     *(f"study-report runs -o {form}" for form in ("table", "json", "csv")),
     *(
@@ -135,11 +135,10 @@ def test_condition_reaches_saved_results_and_metrics(tmp_path, monkeypatch, rows
         result = run(command.replace("ROWS", rows))
         if command.endswith("-o json"):
             assert json.loads(result.stdout)["conditions"][0]["cause"] == CAUSE, command
-        elif command.endswith("-o csv"):
+        elif command.endswith(("-o csv", "-o script")):
             assert CAUSE in result.stdout, command
         else:
-            text = result.stderr if command.endswith("-o script") else result.stdout
-            assert f"conditional: {CAUSE}" in " ".join(text.split()), command
+            assert f"conditional: {CAUSE}" in " ".join(result.stdout.split()), command
     assert "kubestow_round_conditions 1.0" in run("exporter c.json --once").stdout
     run("report plan.json -o page.html")
     assert f"conditional: {CAUSE}" in (tmp_path / "page.html").read_text()

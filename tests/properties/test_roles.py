@@ -11,6 +11,7 @@ from support.generators.groups import small_groups, tiny_groups
 from support.generators.rights import tiny_full_cards, tiny_full_racks
 from support.generators.rounds import small
 from support.generators.variants import group_preemption, held, terminating
+from support.runners.apply import with_budget_preconditions
 from support.sweeps import seeds
 
 from kubestow.framework.build import build_cluster
@@ -78,7 +79,7 @@ def test_greedys_bindings_are_valid_alone(generator, seed):
 
 def check_no_gang_is_bound_in_part_during_an_eviction(indexed, plan):
     n_evictions, evictions_before = 0, {}
-    for request in requests_of(plan):
+    for request in requests_of(with_budget_preconditions(plan, indexed.snapshot)):
         if request.action == "bind":
             gang = gang_of(indexed, indexed.pod_index[plan.steps[request.step].bind])
             assert gang is None or evictions_before.setdefault(gang, n_evictions) == n_evictions

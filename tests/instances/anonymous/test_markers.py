@@ -96,4 +96,7 @@ def test_snapshot_command_drops_secrets_and_deep_fields(flags):
     result = CliRunner().invoke(main, ["snapshot", "-", *flags], input=json.dumps(objects))
     assert result.exit_code == 0, result.output
     assert "MARK" not in result.stdout
-    assert "omits DRA driver configuration" in snapshot_of([json.loads(result.stdout)]).notes[-1]
+    configurations = [
+        text for each in snapshot_of([json.loads(result.stdout)]).device_classes for text in each.spec.config
+    ]
+    assert configurations == ([] if flags else ['{"opaque": {}}'])  # no anonymised plan can be applied

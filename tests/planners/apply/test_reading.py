@@ -4,12 +4,16 @@ import json
 
 import pytest
 from click.testing import CliRunner
-from support.builders.core import cluster, manifest, node, pod
+from support.builders.core import budget, cluster, manifest, node, pod
 from support.builders.devices import claim as device_claim
 from support.builders.devices import device_class, gpu, pod_with_claims, slice_on
 from support.runners.apply import cluster_of
 
+import kubestow as ks
 from kubestow.cli import main
+from kubestow.framework.build import build_cluster
+from kubestow.models.errors import InputError
+from kubestow.planners.apply.preconditions import with_preconditions
 from kubestow.solver.api import solve_both
 
 DRIVER_FIRST = gpu("g0", extra={"bindingConditions": ["ready"], "bindingFailureConditions": ["broken"]})
@@ -22,7 +26,9 @@ DEVICES = cluster(
 def plans(tmp_path_factory):
     snapshot = cluster(node("a"), pod("v").priority(0).on("a"), pod("p").priority(10))
     _, snapshot = cluster_of(manifest(snapshot), tmp_path_factory.mktemp("plans"))
-    return [plan.model_dump(by_alias=True) for plan in solve_both(snapshot)]
+    return [
+        with_preconditions(p, build_cluster(snapshot)).model_dump(by_alias=True) for p in solve_both(snapshot)
+    ]
 
 
 def run(document, tmp_path, *options):
@@ -60,6 +66,17 @@ REFUSED = [
         "stats.admissible: is false: the plan wastes an eviction, evicts a pod that it binds, "
         "or evicts part of a group",
         id="an inadmissible outcome",
+    ),
+    pytest.param(
+        set_field(["preconditions"], None),
+        "preconditions: is missing, so no node can be checked; solve the round again",
+        id="a plan without preconditions",
+    ),
+    pytest.param(
+        set_field(["conditions"], [{"cause": "not modelled: a rule", "pods": ["default/p"]}]),
+        "conditions: the answer may not hold (not modelled: a rule (default/p)); "
+        "check them, then pass --accept-conditions",
+        id="a conditional plan",
     ),
     pytest.param(
         set_field(["objects"], None),
@@ -186,6 +203,44 @@ def test_devices_with_binding_conditions_are_refused(tmp_path):
     result, file = run(solve_both(snapshot)[0].model_dump(by_alias=True), tmp_path)
     why = "its devices have binding conditions (KEP-5007), which only a scheduler waits for"
     assert result.stderr == f"kubestow: error: {file}: ResourceClaim default/c: objects: {why}\n"
+
+
+BYPASSED = {
+    "a violated PDB": [budget("keep", app="web", allowed=0)],
+    "an empty selector": [budget("all", allowed=0)],
+    "two open PDBs": [budget("one", app="web", allowed=1), budget("two", app="web", allowed=1)],
+}
+
+
+@pytest.mark.parametrize("budgets", BYPASSED.values(), ids=BYPASSED)
+def test_deletion_past_a_pdb_needs_the_option(budgets, tmp_path):
+    victim = pod("v").label(app="web").req(cpu="1").priority(0).on("a")
+    objects = cluster(node("a", cpu="1"), victim, pod("p").req(cpu="1").priority(10), budgets)
+    solution = ks.solve(cluster_of(manifest(objects), tmp_path)[1], work_limit=1)
+    result, _ = run(solution.to_dict(), tmp_path, "-o", "script")
+    assert (result.exit_code, result.stdout) == (2, "")
+    assert "--bypass-pdbs" in result.stderr
+    with pytest.raises(InputError, match="bypass-pdbs"):
+        solution.to_manifest()
+    requests = json.loads(run(solution.to_dict(), tmp_path, "--bypass-pdbs", "-o", "json")[0].stdout)
+    actions = [request["action"] for request in requests]
+    assert len(requests[actions.index("delete") - 2]["budgets"]) == len(budgets)
+
+
+@pytest.mark.parametrize("kind", ["DeviceClass", "ResourceClaim"])
+def test_allocation_whose_configuration_a_snapshot_omits_is_refused(kind, tmp_path):
+    devices = device_class(), slice_on("a", gpu("g0")), device_claim("c")
+    documents, _ = cluster_of(manifest(cluster(node("a"), *devices, pod_with_claims("p", "c"))), tmp_path)
+    spec = next(item for item in documents if item["kind"] == kind)["spec"]
+    spec.get("devices", spec)["config"] = [
+        {"opaque": {"driver": "gpu.example.com", "parameters": {"mode": "own"}}}
+    ]
+    dump, saved = tmp_path / "dump.json", tmp_path / "saved.json"
+    dump.write_text(json.dumps(documents))
+    assert CliRunner().invoke(main, ["snapshot", str(dump), "-o", str(saved)]).exit_code == 0
+    assert "mode: own" in ks.solve(dump, work_limit=1).to_manifest()
+    result, _ = run(ks.solve(saved, work_limit=1).to_dict(), tmp_path)
+    assert (result.exit_code, "lacks its driver's configuration" in result.stderr) == (2, True)
 
 
 HOSTILE = [

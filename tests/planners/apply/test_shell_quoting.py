@@ -12,6 +12,7 @@ from support.runners.apply import cluster_of
 from kubestow.cli import main
 from kubestow.planners.apply.reading import plan_in, read_answer
 from kubestow.planners.apply.requests import requests_of
+from kubestow.planners.apply.script import script_of
 from kubestow.solver.api import solve_both
 
 HOSTILE = [
@@ -42,12 +43,12 @@ fi
 
 @pytest.fixture(scope="module")
 def document(tmp_path_factory):
-    """A plan with an eviction that a PDB refuses, solved from a cluster dump."""
+    """A plan with an eviction that a PDB allows, solved from a cluster dump."""
     snapshot = cluster(
         node("a", cpu="1"),
         pod("victim", namespace="shop").label(app="web").req(cpu="1").priority(0).on("a"),
         pod("preemptor", namespace="shop").req(cpu="1").priority(10),
-        budget("keep", app="web", allowed=0, namespace="shop"),
+        budget("keep", app="web", allowed=1, namespace="shop"),
     )
     _, snapshot = cluster_of(manifest(snapshot), tmp_path_factory.mktemp("hostile"))
     return solve_both(snapshot)[0].model_dump(by_alias=True)
@@ -76,6 +77,7 @@ def test_invalid_name_is_refused_before_script_is_written(name, hostile, documen
     assert result.exit_code == 2
     assert result.stdout == ""
     assert result.stderr.startswith(f"kubestow: error: {tmp_path / 'plan.json'}: ")
+    assert "metadata.name" in result.stderr or "is not among" in result.stderr
     assert result.stderr.count("\n") == 1
 
 
@@ -91,8 +93,9 @@ def test_other_strings_are_quoted_in_script(hostile, document, tmp_path):
     (tmp_path / "number").write_text("0\n")
     (tmp_path / "kubectl").write_text(KUBECTL)
     (tmp_path / "kubectl").chmod(0o755)
-    (tmp_path / "plan.sh").write_text(script(modified, tmp_path).stdout)
+    (tmp_path / "plan.json").write_text(json.dumps(modified))
     plan = plan_in(*read_answer(str(tmp_path / "plan.json")), None)
+    (tmp_path / "plan.sh").write_text(script_of(plan.instance, requests_of(plan)))
     get_requests = [request for request in requests_of(plan) if request.verb == "get"]
     for number, request in enumerate(get_requests, 1):
         fields = [value or "" for section in (request.expect or {}).values() for value in section.values()]

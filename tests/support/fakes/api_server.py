@@ -104,7 +104,7 @@ class ApiServer:
             kind = next(kind for kind, name in PLURALS.items() if name == plural)
             return 200, {
                 "kind": f"{kind}List",
-                "apiVersion": self.versions[plural],
+                "apiVersion": self.versions[kind],
                 "metadata": {},
                 "items": items,
             }

@@ -8,10 +8,9 @@ from contextlib import closing
 from http.client import HTTPConnection
 from urllib.parse import urlsplit
 
-from kubestow.framework.build import build_cluster
 from kubestow.instances.manifests import load_snapshot
 from kubestow.instances.parsing.documents import read_documents
-from kubestow.planners.apply.preconditions import with_preconditions
+from kubestow.planners.apply.preconditions import budget_preconditions
 
 METHODS = {"get": "GET", "create": "POST", "delete": "DELETE", "patch": "PATCH"}
 MAX_POLLS = 20
@@ -62,8 +61,7 @@ def cluster_of(text, folder, **options):
 
 def with_budget_preconditions(plan, snapshot):
     """Add only the preconditions on PDBs, since the fake server cannot serve the checks of nodes."""
-    complete = with_preconditions(plan, build_cluster(snapshot))
-    return plan.model_copy(update={"budget_preconditions": complete.budget_preconditions})
+    return plan.model_copy(update={"budget_preconditions": budget_preconditions(snapshot, plan.objects)})
 
 
 class UnexpectedResponse(Exception):
