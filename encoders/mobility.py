@@ -61,6 +61,16 @@ class Mobility:
         return [limit for limit in self.rules.allowances.jobs.values() if limit.retries < len(limit.pods)]
 
     @cached_property
+    def only_replicas(self) -> frozenset[int]:
+        """The movable pods that the tier `outages` counts: each is the only ready replica of its workload.
+
+        If that is true of none or of all, the tier would decide nothing. The set is then empty, and the
+        objective lacks the tier.
+        """
+        pods = frozenset(self.rules.allowances.replicas.only_replicas)
+        return pods if len(pods) < len(self.replacement_by_pod) else frozenset()
+
+    @cached_property
     def class_key_by_pod(self) -> dict[int, Hashable]:
         """A key for each pending pod that a move rule treats specially.
 

@@ -149,6 +149,9 @@ def encode(ctx: Context) -> None:
         ctx.at_most(all_moved, mobility.requested_max_moves, name="limit[moves]")
     encode_move_rules(ctx, mobility)
     _add_goal_tiers(ctx, mobility, movable)
+    if mobility.only_replicas:
+        stopping = [v for v in problem.victims if v.pod in mobility.only_replicas]
+        ctx.goal(tiers.OUTAGES, "min", ctx.evicted(stopping))
     ctx.goal(tiers.MOVES, "min", all_moved, most=mobility.requested_max_moves)
     if mobility.minimises_moved_memory:
         memory = problem.cluster.resources.index("memory")

@@ -107,7 +107,7 @@ def moving_classes(
     for i, replacement in mobility.replacement_by_pod.items():
         info = cluster.pods[i]
         key = node_of[i], pdbs[i], class_key(replacement), info.count_class, info.usage, claims.get(i, ())
-        members.setdefault(key, []).append(i)
+        members.setdefault((key, i in mobility.only_replicas), []).append(i)
     classes = members.values()
     return _victim_classes(cluster, state, classes, pdbs.__getitem__, lambda _: (), lambda _: None, listener)
 

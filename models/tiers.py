@@ -38,6 +38,8 @@ SCORES = "scores"
 FREE_NODES = "freeNodes"
 #: Minimised: the price of the nodes that stay in use.
 PRICE = "price"
+#: Minimised: the workloads that stop because their only ready replica moves.
+OUTAGES = "outages"
 #: Minimised: the replicas beyond the first of their workload on a node.
 DOUBLED_REPLICAS = "doubledReplicas"
 #: Minimised: the pods that move.
@@ -100,7 +102,7 @@ LEVEL_TIER_PATTERN = re.compile(
 """Matches a tier of a level. Its groups are the kind, the priority and, if any, the victims' priority."""
 
 _MAXIMISED = (KEPT, ASKED, SCORES, FREE_NODES)
-_MINIMISED = (*SOFT_TIERS, PRICE, DOUBLED_REPLICAS, MOVES, MOVED_MEMORY, SKEW, "pack", "spread")
+_MINIMISED = (*SOFT_TIERS, PRICE, OUTAGES, DOUBLED_REPLICAS, MOVES, MOVED_MEMORY, SKEW, "pack", "spread")
 
 
 class LevelTier(NamedTuple):

@@ -59,7 +59,11 @@ def examine_rebalance(referee: Referee) -> Iterator[str]:
         yield f"{goal}: {end}"
         return
     placement = {pod.name: pod.node for pod in end.pods if pod.node}
-    values = scheduled_tiers(world, placement) | _goal_values(world, placement) | {"moves": len(plan.moves)}
+    values = (
+        scheduled_tiers(world, placement)
+        | _goal_values(world, placement)
+        | world.move_costs([move.pod.partition("/")[2] for move in plan.moves])
+    )
     changes = _assignments(world) if goal in ("spread", "skew") else _emptyings(world, goal)
     allowed = (change for change in changes if max_moves is None or len(change.moves) <= max_moves)
     for fault in chain(wrong_values(claims, values), referee.refute(claims, allowed)):
@@ -74,7 +78,7 @@ def _emptyings(world: World, goal: str) -> Iterator[Change]:
         costs = _node_values(world, world.node_names.difference(closed)) | constant_tiers
         for moves in move_sets(world, closed):
             text = f"empty {list(closed)}, move {list(moves)}"
-            yield Change(text, world, costs | {"moves": len(moves)}, moves, frozenset(closed))
+            yield Change(text, world, costs | world.move_costs(moves), moves, frozenset(closed))
 
 
 def _assignments(world: World) -> Iterator[Change]:
@@ -82,7 +86,7 @@ def _assignments(world: World) -> Iterator[Change]:
     for moves in move_sets(world, ()):
         for nodes in product(*map(sorted, moves.values())):
             targets = dict(zip(moves, nodes, strict=True))
-            costs = _goal_values(world, initial | targets) | {"moves": len(moves)}
+            costs = _goal_values(world, initial | targets) | world.move_costs(moves)
             pinned = {name: frozenset({node}) for name, node in targets.items()}
             yield Change(f"move {targets}", world, costs, pinned)
 

@@ -142,7 +142,12 @@ def examine_consolidation(referee: Referee) -> Iterator[str]:
     if not chosen.is_allowed(removed) or any(pod.node in removed for pod in end.pods):
         yield f"the answer breaks a limit or removes a node in use: {chosen.text}, remove {sorted(removed)}"
     placed = scheduled_tiers(world, {pod.name for pod in end.pods if pod.node})
-    yield from wrong_values(claims, placed | _costs(chosen, removed) | {"moves": len(plan.moves)})
+    yield from wrong_values(
+        claims,
+        placed
+        | _costs(chosen, removed)
+        | world.move_costs([move.pod.partition("/")[2] for move in plan.moves]),
+    )
     yield from referee.refute(claims, _consolidations(world))
 
 
@@ -159,4 +164,4 @@ def _consolidations(world: World) -> Iterator[Change]:
             costs = _costs(purchase, removed)
             for moves in move_sets(after, removed, max_extra=1 + (len(purchase.nodes) < 2)):
                 text = f"{purchase.text}, remove {list(removed)}, move {list(moves)}"
-                yield Change(text, after, costs | {"moves": len(moves)}, moves, frozenset(removed))
+                yield Change(text, after, costs | world.move_costs(moves), moves, frozenset(removed))

@@ -5,11 +5,12 @@ CPU is in millicores, and prices are in thousandths.
 
 from __future__ import annotations
 
+from collections import Counter
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Final, Literal
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping
+    from collections.abc import Collection, Iterable, Mapping
 
 HOST: Final = "kubernetes.io/hostname"
 ZONE: Final = "topology.kubernetes.io/zone"
@@ -156,6 +157,15 @@ class World:
     volume_zones: tuple[str, ...] = ()
     queue_limit: int | None = None
     pod_quota: int | None = None
+
+    def move_costs(self, moved: Collection[str]) -> dict[str, int]:
+        """Return the tiers `outages` and `moves` of moving some pods."""
+        running = [pod for pod in self.pods if pod.node and not pod.terminating]
+        sizes = Counter(pod.workload.name for pod in running)
+        return {
+            "outages": sum(sizes[pod.workload.name] == 1 for pod in running if pod.name in moved),
+            "moves": len(moved),
+        }
 
     @property
     def pending(self) -> list[Pod]:

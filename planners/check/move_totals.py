@@ -13,6 +13,7 @@ from ...framework.planning.measures.preferences import PREFERENCE_VALUES, occupi
 from ...framework.planning.measures.replicas import doubled_replicas
 from ...framework.planning.measures.skew import total_excess
 from ...framework.planning.measures.soft_tiers import SOFT_MEASURES, FinalState
+from ...framework.planning.moves.ready_replicas import ReadyReplicas
 from ...framework.state.state import State
 from ...models import tiers
 from ...solver.plans.apply import new_allocations
@@ -22,7 +23,7 @@ from .move_answers import move_cluster_for_steps
 from .recounted import compared
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterable, Iterator
 
     from ...models.results.consolidation import ConsolidationPlan
     from ...models.results.rebalance import Rebalance, Rebalancing
@@ -56,6 +57,11 @@ class ReplayedMoves:
     def pending(self) -> list[int]:
         """The pending pods of the input."""
         return [i for i in self.cluster.pending if i not in self._original]
+
+    def n_outages(self, moved: Iterable[str]) -> int:
+        """Count the pods among these that are the only ready replica of their workload."""
+        pods = [self.cluster.pod_index[key] for key in moved if key in self.cluster.pod_index]
+        return len(ReadyReplicas(self.cluster, {i: i for i in pods}).only_replicas)
 
     def empty_nodes(self, state: State) -> set[str]:
         """Return the nodes that no pod keeps in use."""
@@ -92,6 +98,8 @@ class ReplayedMoves:
             final = FinalState(cluster, end, placed, new_allocations(self.start, end))
             return SOFT_MEASURES[name].value(final)
         match name:
+            case tiers.OUTAGES:
+                return self.n_outages(self.cluster.pods[i].key for i in self.moved)
             case tiers.MOVES:
                 return len(self.moved)
             case tiers.MOVED_MEMORY:
@@ -136,7 +144,7 @@ def check_rebalance_totals(
     }
     required = [*goal_tiers.get(answer.goal, [answer.goal]), tiers.MOVES]
     optional = {name for name, tier in SOFT_MEASURES.items() if tier.in_moves and answer.goal == "admit"}
-    optional.add(tiers.DOUBLED_REPLICAS)
+    optional |= {tiers.OUTAGES, tiers.DOUBLED_REPLICAS}
     tie_breakers = {tiers.MOVED_MEMORY, *PREFERENCE_VALUES}
     names = [tier.name for tier in plan.tiers if tier.name not in optional]
     names = [name for k, name in enumerate(names) if k < len(required) or name not in tie_breakers]

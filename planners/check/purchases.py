@@ -92,10 +92,14 @@ def check_consolidation_totals(
     yield Finding("the returned nodes end empty", removable.issuperset(returned), "derived from the steps")
     keys = {info.key for info in pending}
     yield _check_waiting(answer.waiting, cluster, keys, placed, input_changed=input_changed)
-    yield from _check_tiers(plan.tiers, pending, placed, _costs(plan), input_changed=input_changed)
+    yield from _check_tiers(plan.tiers, pending, placed, _costs(plan, replayed), input_changed=input_changed)
     baseline = {each.pod: each.node for each in answer.heuristic.bindings}
     for each in _check_tiers(
-        answer.heuristic.tiers, pending, baseline, _costs(answer.heuristic), input_changed=input_changed
+        answer.heuristic.tiers,
+        pending,
+        baseline,
+        _costs(answer.heuristic, replayed),
+        input_changed=input_changed,
     ):
         yield each._replace(claim=f"the baseline: {each.claim}")
     existing = {}
@@ -111,9 +115,12 @@ def check_consolidation_totals(
     yield from _check_offers(answer, plan.bought, kept=existing.keys() - returned)
 
 
-def _costs(plan: ConsolidationPlan) -> list[tuple[str, float]]:
+def _costs(plan: ConsolidationPlan, replayed: ReplayedMoves) -> list[tuple[str, float]]:
     n_nodes = sum(each.count for each in plan.bought)
-    return [(tiers.PRICE, millionths(plan.price)), (tiers.MOVES, len(plan.moves)), (_NODES, n_nodes)]
+    costs = [(tiers.PRICE, millionths(plan.price)), (tiers.MOVES, len(plan.moves)), (_NODES, n_nodes)]
+    if any(tier.name == tiers.OUTAGES for tier in plan.tiers):
+        costs.insert(1, (tiers.OUTAGES, replayed.n_outages(move.pod for move in plan.moves)))
+    return costs
 
 
 def _cost_of(bought: Iterable[BoughtNodes]) -> float | None:

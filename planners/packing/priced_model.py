@@ -174,7 +174,7 @@ class PricedModel:
             return 1, int((choice.always_in_use & self._is_purchasable).sum()), 1
         if name == NODES_IN_USE_TIER:
             return 1, int(choice.always_in_use.sum()), 1
-        if name == tiers.MOVES:
+        if name in (tiers.OUTAGES, tiers.MOVES):
             return 1, 0, 1
         # A tier of scheduled pods: its cost is the number of absent pods of that priority.
         return -1, sum(c.size for c in self._pending_classes if tiers.scheduled(c.priority) == name), 1
@@ -454,11 +454,14 @@ class PricedModel:
             )
         victim_costs: list[Cost] = [()] * len(problem.victims)
         move_cost = ((tier_number[tiers.MOVES], 1),) if tiers.MOVES in tier_number else ()
+        outage_cost = ((tier_number[tiers.OUTAGES], 1),) if tiers.OUTAGES in tier_number else ()
+        only_replicas = problem.mobility.only_replicas if problem.mobility else ()
         for index, victims in movable_by_class(problem).items():
             for victim in victims:
                 # Replacements share their class with equivalent pending pods, so placing one saves the cost
                 # of an absent pod. The eviction charges that cost, so that a move gains nothing in that tier.
-                victim_costs[victim.index] = (*pod_costs[index], *move_cost)
+                outage = outage_cost if victim.pod in only_replicas else ()
+                victim_costs[victim.index] = (*pod_costs[index], *outage, *move_cost)
         all_names = [*names, tiers.FALLBACK]  # the engines reserve the last tier for soft constraints
         # This model has no costs or limits for PDBs and gangs, so those fields are empty.
         return Costs(

@@ -147,7 +147,8 @@ class PurchaseMaster:
             nodes.extend(terms)
         costs = [cost_goal(PRICE, price)]
         if self.problem.mobility is not None:  # the price then includes the existing nodes
-            costs = [goal_of(model, PRICE, "min"), goal_of(model, tiers.MOVES, "min")]
+            outages = [tiers.OUTAGES] if self.problem.mobility.only_replicas else []
+            costs = [goal_of(model, name, "min") for name in (PRICE, *outages, tiers.MOVES)]
         return model.context, bought, [*levels, *costs, cost_goal(NEW_NODES_TIER, nodes)]
 
 

@@ -19,6 +19,7 @@ from ....framework.certificates.claims import InvalidCertificate
 from ....framework.certificates.dimensions import Dimension, dimensions
 from ....framework.cycle.runtime import framework_for
 from ....framework.definitions import names
+from ....framework.planning.moves.ready_replicas import ReadyReplicas
 from ....framework.rules.affinity import incoming_term_matches, required_anti_affinity
 from ....models import tiers
 from ..program import Program, Row
@@ -164,6 +165,17 @@ class NodeChoice(Program):
                 self.add_row(name, {x: 1, self.used[n]: -cls.origins[n]}, 0)
         if self.premises.max_moves is not None:
             self.add_row("maxMoves", moves, self.premises.max_moves)
+
+    def add_outages(self) -> None:
+        """Add the tier `outages`: a node's only replicas of a class, less that class's pods that stay."""
+        only_replicas = set(ReadyReplicas(self.cluster, self.replacement_by_pod).only_replicas)
+        pods, names = self.cluster.pods, self.cluster.node_names
+        for cls in self.classes:
+            for n, count in Counter(pods[i].initial_node for i in cls.members if i in only_replicas).items():
+                name = f"outages[{pods[cls.old].key},node={names[n]}]"
+                stopped = self.add_variable(name, count)
+                self.costs[tiers.OUTAGES][stopped] = 1
+                self.add_row(name, {stopped: -1, cls.stays[n]: -1}, -count)
 
     def _anti_affinities(self) -> Iterator[Dimension]:
         """Yield a dimension for each term that selects its own pod: such a pod joins no matching one."""

@@ -42,6 +42,8 @@ class ChoiceVerifier(CaseVerifier):
         add_spread_rows(model)
         if tiers.SKEW in tier_names:
             add_skew_rows(model)
+        if tiers.OUTAGES in tier_names:
+            model.add_outages()
         self.digest = sha256(repr((model.upper, model.rows, dict(model.costs))).encode()).hexdigest()[:16]
 
     def knows(self, tier: Tier | PurchaseTier) -> bool:

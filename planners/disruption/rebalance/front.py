@@ -183,7 +183,7 @@ def _front_point(
 ) -> FrontPoint:
     """Return a point with the tiers of the gain."""
     reported = tiers_of(value, bounds)
-    gain = takewhile(lambda tier: tier.name != tiers.MOVES, reported)
+    gain = takewhile(lambda tier: tier.name not in (tiers.OUTAGES, tiers.MOVES), reported)
     return FrontPoint(max_moves=max_moves, moves=moves, tiers=tuple(gain))
 
 

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 
 class Levelling(Method):
-    """Repeatedly makes the move that bridges the largest difference in load, small pods first."""
+    """Repeatedly makes the move that bridges the largest difference in load.
+
+    Small pods go first, and the only replica of a workload last.
+    """
 
     name = "levelling"
     state: MoveState
@@ -50,7 +53,9 @@ def levelling_moves(problem: Problem, deadline: Deadline) -> list[Move]:
     capacity = np.maximum(cluster.allocatable.sum(axis=1, dtype=float), 1)
     coupled = mobility.rules.coupled_pods()
     size = {
-        i: float((cluster.usage[i] / capacity).max()) for i in mobility.replacement_by_pod if i not in coupled
+        i: (i in mobility.only_replicas, float((cluster.usage[i] / capacity).max()))
+        for i in mobility.replacement_by_pod
+        if i not in coupled
     }
     moves: list[Move] = []
     moved: set[int] = set()

@@ -12,7 +12,7 @@ Local search models these tiers (`search.names`), in this order, as far as the g
 1. The pending pods that are placed, one tier for each priority (`placement.scheduled_tiers`).
 2. The price of the nodes in use, or their number if they have no prices.
 3. The number of free nodes, if it only breaks ties in price.
-4. The number of moves.
+4. The number of outages, and then that of moves.
 """
 
 from __future__ import annotations
@@ -73,7 +73,7 @@ class LocalMoves(Method):
         self._search: MoveLocalSearch | None = None
         self._n_pods = sum(cls.size for cls in state.problem.classes)
         self._planning_seconds = 0.0  # how long it took to build the last plan
-        # The costs of the higher tiers during the last turn on the tier `moves`.
+        # The costs of the higher tiers during the last turn on outages or moves.
         self._costs_above_moves: tuple[int, ...] | None = None
         self._offered_costs: tuple[int, ...] = ()  # of the last placement for which a plan was built
 
@@ -157,7 +157,9 @@ class LocalMoves(Method):
         price, _ = search.node_costs
         is_first_node_tier = modelled_tier == len(search.placement.scheduled_tiers)
         if name == tiers.MOVES:
-            self._improve_moves(search, tier, lower_bound, deadline)
+            self._improve_moves(search, tier, search.disruption(search.n_outages, lower_bound), deadline)
+        elif name == tiers.OUTAGES:
+            self._improve_moves(search, tier, search.disruption(lower_bound, self._n_pods), deadline)
         elif name in search.placement.scheduled_tiers:
             while search.costs[modelled_tier] > lower_bound and not deadline.expired:
                 search.try_placing_pending(deadline)
@@ -167,8 +169,9 @@ class LocalMoves(Method):
             # The tier's cost is the price, or else counts nodes, each of which then has the price 1. Either
             # way, the distance to its bound is the most by which the price can still fall.
             max_saving = search.costs[modelled_tier] - lower_bound
-            # No plan has more moves than pods, so only the price decides when to stop.
-            if not search.exchange_nodes((price - max_saving, self._n_pods), deadline):
+            # No plan has more outages or moves than pods, so only the price decides when to stop.
+            max_disruption = search.disruption(self._n_pods, self._n_pods)
+            if not search.exchange_nodes((price - max_saving, max_disruption), deadline):
                 self._try_relaxed_optimum(search, tier, deadline)
         else:  # The number of free nodes: keep trying exchanges at this price.
             search.exchange_nodes((price, 0), deadline)
@@ -176,7 +179,7 @@ class LocalMoves(Method):
     def _improve_moves(
         self, search: MoveLocalSearch, tier: int, lower_bound: int, deadline: Deadline
     ) -> None:
-        """Lower the moves, by local steps and by trying the set of nodes that the relaxation finds best.
+        """Lower the `disruption`, by local steps and with the set of nodes that the relaxation finds best.
 
         That set is tried before the local steps if the higher tiers have changed since the last turn, and
         otherwise after them.
@@ -187,7 +190,7 @@ class LocalMoves(Method):
         if have_higher_tiers_changed:
             self._try_relaxed_optimum(search, tier, deadline)
         self._lower_moves(search, lower_bound, deadline)
-        if not have_higher_tiers_changed and search.placement.n_moves > lower_bound and not deadline.expired:
+        if not have_higher_tiers_changed and search.node_costs[1] > lower_bound and not deadline.expired:
             self._try_relaxed_optimum(search, tier, deadline)
 
     def _try_relaxed_optimum(self, search: MoveLocalSearch, tier: int, deadline: Deadline) -> None:
@@ -207,7 +210,7 @@ class LocalMoves(Method):
     def _lower_moves(search: MoveLocalSearch, lower_bound: int, deadline: Deadline) -> None:
         """Alternate between returning moved pods to their nodes, and exchanging nodes of equal price."""
         can_gain = True
-        while can_gain and search.placement.n_moves > lower_bound and not deadline.expired:
+        while can_gain and search.node_costs[1] > lower_bound and not deadline.expired:
             start = monotonic()
             had_pods_to_return = search.try_returning_pods(deadline) > 0
             # Exchanges get as long as the returns took, or all remaining time if no pod can return.

@@ -19,6 +19,7 @@ a repair may spend (`_escalation`).
 from __future__ import annotations
 
 from collections import defaultdict
+from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
@@ -69,6 +70,7 @@ class _Checkpoint(NamedTuple):
     costs: tuple[int, ...]
     n_absent_by_rank: tuple[int, ...]
     breaches: int
+    n_outages: int
 
     @property
     def n_moves(self) -> int:
@@ -163,6 +165,10 @@ class MoveLocalSearch(NodeExchange):
             pod: placement.position[replacement]
             for pod, replacement in self._mobility.replacement_by_pod.items()
         }
+        self._only_replicas = np.array(
+            sorted(self.position[i] for i in self._mobility.only_replicas), dtype=np.int64
+        )
+        self._outage_weight = len(placement.pods) + 1  # more than all moves
         self._cohorts = self._find_cohorts()
         placement.kernel_may_move[[self.position[pod] for cohort in self._cohorts for pod in cohort]] = False
         self._eviction_limits = _EvictionLimits(self._mobility, self.position)
@@ -187,12 +193,23 @@ class MoveLocalSearch(NodeExchange):
             tiers.PRICE: int(self.prices @ self._in_use),
             tiers.FREE_NODES: n_in_use - len(self._in_use),
             "pack": n_in_use,
+            tiers.OUTAGES: self.n_outages,
             tiers.MOVES: placement.n_moves,
         }
         placed = np.bincount(placement.rank[placement.node != OUT], minlength=len(placement.n_absent_by_rank))
         # `placed` is by rank. Rank 0, the running pods, has no tier.
         costs.update(zip(placement.scheduled_tiers, (-placed[1:]).tolist(), strict=True))
         return tuple(costs.get(name, 0) for name in self.names)
+
+    @property
+    def n_outages(self) -> int:
+        """The number of only replicas that have left their node."""
+        placement, pods = self.placement, self._only_replicas
+        return int(np.count_nonzero(placement.node[pods] != placement.origin[pods])) if len(pods) else 0
+
+    def disruption(self, n_outages: int, n_moves: int) -> int:
+        """Combine outages and moves into one number, in which an outage outweighs all moves."""
+        return self._outage_weight * n_outages + n_moves
 
     # -- starting points --
 
@@ -388,8 +405,8 @@ class MoveLocalSearch(NodeExchange):
 
     @property
     def node_costs(self) -> tuple[int, int]:
-        """The price of the nodes in use, and the number of moves. Without prices, each node costs 1."""
-        return int(self.prices @ self._in_use), self.placement.n_moves
+        """The price of the nodes in use, and the `disruption`. Without prices, each node costs 1."""
+        return int(self.prices @ self._in_use), self.disruption(self.n_outages, self.placement.n_moves)
 
     def layout(self) -> Layout:
         """Describe the placement to `NodeExchange`."""
@@ -410,19 +427,20 @@ class MoveLocalSearch(NodeExchange):
     def _tie_costs(self) -> Ints:
         """Return the cost of using each node, which decides between sets of nodes of equal price.
 
-        The cost is minus the moves that using the node saves. A node in use costs -3 if 3 movable pods are
-        still on it as in the input, and a closed node costs -3 if 3 could return to it.
+        The cost is minus the `disruption` that using the node saves. Without outages, a node in use costs -3
+        if 3 movable pods are still on it as in the input, and a closed node if 3 could return to it.
         """
         placement = self.placement
         is_running = (placement.origin != OUT) & placement.kernel_may_move
         is_on_origin = ~placement.moved
         could_return_if_opened = ~self._in_use[placement.origin]
-        origins = placement.origin[is_running & (is_on_origin | could_return_if_opened)]
-        tie_costs = -np.bincount(origins, minlength=len(self._in_use))
+        is_saved = is_running & (is_on_origin | could_return_if_opened)
+        saved_replicas = self._only_replicas[is_saved[self._only_replicas]]
+        tie_costs = -np.bincount(placement.origin[is_saved], minlength=len(self._in_use))
+        np.subtract.at(tie_costs, placement.origin[saved_replicas], self._outage_weight)
         if {tiers.PRICE, tiers.FREE_NODES} <= set(self.names):
-            # At equal price, one more free node is then worth any number of moves.
-            more_than_all_moves = len(placement.pods) + 1
-            tie_costs += more_than_all_moves
+            # At equal price, one more free node is then worth any disruption.
+            tie_costs += self.disruption(len(self._only_replicas) + 1, 0)
         return tie_costs
 
     def permits(self, layout: Layout, exchange: Exchange) -> bool:
@@ -478,8 +496,22 @@ class MoveLocalSearch(NodeExchange):
             origins = placement.origin[pods]
             if (placement.node[pods] == origins).all() or not self._in_use[origins].all():
                 continue
-            self._try_returning(pods, effort, deadline)
+            with self._keeping_only_replicas(pods):
+                self._try_returning(pods, effort, deadline)
         return len(moved)
+
+    @contextmanager
+    def _keeping_only_replicas(self, returning: list[int]) -> Iterator[None]:
+        """Keep the kernel from moving only replicas that are on their origin, or `returning` to it."""
+        placement, pods = self.placement, self._only_replicas
+        if len(pods):
+            is_at_home = (placement.node[pods] == placement.origin[pods]) | np.isin(pods, returning)
+            pods = pods[is_at_home & placement.kernel_may_move[pods]]
+        placement.kernel_may_move[pods] = False
+        try:
+            yield
+        finally:
+            placement.kernel_may_move[pods] = True
 
     def _try_returning(self, positions: list[int], effort: int, deadline: Deadline) -> None:
         """Put some pods back on their origins, and repair the overload; keep that if it is no worse."""
@@ -496,7 +528,8 @@ class MoveLocalSearch(NodeExchange):
             nodes[belongs_there & placement.kernel_may_move] = origin
         nodes[positions] = origins
         placement.assign(nodes)
-        saved_moves = before.n_moves - placement.n_moves
+        max_moves = self._mobility.max_moves if self.n_outages < before.n_outages else before.n_moves
+        saved_moves = min(max_moves - placement.n_moves, before.n_moves - placement.n_moves + (4 << effort))
         # First try a quick repair that adds no move, and then a longer one that may spend the saved moves.
         is_repaired = placement.repair(_RETURN_PATIENCE, extra_moves=0)
         if not is_repaired:
@@ -522,11 +555,13 @@ class MoveLocalSearch(NodeExchange):
     def _reinsert(self, before: _Checkpoint, effort: int, deadline: Deadline) -> None:
         """Insert absent pods, the large ones first, until as many of each rank are placed as `before`.
 
-        The placement may end with more moves than `before` only if its nodes are cheaper.
+        The placement may end with more moves than `before` only with cheaper nodes or fewer outages.
         """
         placement = self.placement
         is_cheaper = self.prices @ self._in_use < self.prices @ before.in_use
-        max_moves = self._mobility.max_moves if is_cheaper else before.n_moves
+        max_moves = (
+            self._mobility.max_moves if is_cheaper or self.n_outages < before.n_outages else before.n_moves
+        )
         insertions = list(_escalation(effort))
         for rank, n_absent_before in enumerate(before.n_absent_by_rank):
             n_failures = 0  # in a row; each leads to a more thorough insertion
@@ -553,7 +588,9 @@ class MoveLocalSearch(NodeExchange):
     def _checkpoint(self) -> _Checkpoint:
         placement = self.placement
         nodes, in_use = placement.node.copy(), self._in_use.copy()
-        return _Checkpoint(nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches)
+        return _Checkpoint(
+            nodes, in_use, self.costs, placement.n_absent_by_rank, placement.breaches, self.n_outages
+        )
 
     def _keep_or_restore(self, before: _Checkpoint) -> bool:
         """Keep the placement if it is valid and no worse than a checkpoint; otherwise restore that."""

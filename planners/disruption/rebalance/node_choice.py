@@ -26,7 +26,8 @@ PACKING_GOALS: Final = ("admit", "free-nodes", "cheapest", "pack")
 
 def is_modelled(name: str) -> bool:
     """Whether the relaxations model a tier of the objective: it counts pods, nodes, prices or moves."""
-    return tiers.kind_of(name) == "scheduled" or name in (tiers.PRICE, tiers.FREE_NODES, "pack", tiers.MOVES)
+    totals = tiers.PRICE, tiers.FREE_NODES, "pack", tiers.OUTAGES, tiers.MOVES
+    return tiers.kind_of(name) == "scheduled" or name in totals
 
 
 def move_choice(problem: Problem, names: Sequence[str]) -> OptionalNodes:

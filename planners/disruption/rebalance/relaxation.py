@@ -40,6 +40,7 @@ if TYPE_CHECKING:
 
 # In `suggested_use`, the most expensive node costs as much as this many moves, so that moves only break ties.
 _NODE_WEIGHT: Final = 10**6
+_OUTAGE_WEIGHT: Final = 100  # also in moves
 
 
 class MoveRelaxation(AggregateRelaxation):
@@ -91,7 +92,7 @@ class MoveRelaxation(AggregateRelaxation):
     def suggested_use(
         self, deadline: Deadline, above: TierValues = (), keep: Iterable[int] = ()
     ) -> dict[int, float]:
-        """Return each optional node's fractional use, at the lowest cost and then with the fewest moves.
+        """Return each optional node's fractional use, at the lowest cost, then outages, then moves.
 
         The nodes in `keep` stay in use. The result is empty if the linear program has no solution in time.
         """
@@ -103,6 +104,8 @@ class MoveRelaxation(AggregateRelaxation):
         weights = np.abs(self.cost_vector(goal.terms, len(rows.variable_lower)))
         cost = (_NODE_WEIGHT * (weights / weights.max(initial=1))).astype(np.int64)
         cost += self.cost_vector(self.goals[tiers.MOVES].terms, len(cost))
+        if outages := self.goals.get(tiers.OUTAGES):
+            cost += _OUTAGE_WEIGHT * self.cost_vector(outages.terms, len(cost))
         values = approximate_solution(rows, cost, lp_seconds(len(cost), deadline))
         return {} if values is None else self.used(values)
 

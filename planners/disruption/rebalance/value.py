@@ -1,4 +1,4 @@
-"""The tiers of a plan of moves: the goal's gain, then the number of moves (docs/rebalance.md).
+"""The tiers of a plan of moves: the goal's gain, the outages, then the number of moves (docs/rebalance.md).
 
 The values come from the plan's final state, independently of the model. A *tier* is one term of the
 lexicographic objective. `Mobility` holds the goal, and maps each movable pod to its replacement
@@ -78,7 +78,7 @@ def pending_by_priority(cluster: Cluster, mobility: Mobility) -> Counter[int]:
 def _tiers(
     cluster: Cluster, mobility: Mobility, outcome: Outcome, end: State, prefer: str
 ) -> Iterator[TierValue]:
-    """Yield the tiers in order of importance: placed pods, the goal, the moves, and the tie-breakers."""
+    """Yield the tiers in order of importance: placed pods, the goal, outages, moves and tie-breakers."""
     placed = outcome.placed
     if mobility.schedules_pending:
         replacements = frozenset(mobility.replacement_by_pod.values())
@@ -99,6 +99,8 @@ def _tiers(
             yield TierValue(tiers.PRICE, "min", int(mobility.prices[~free].sum()))
         if mobility.goal == "free-nodes":
             yield TierValue(tiers.FREE_NODES, "max", int(free.sum()))
+    if mobility.only_replicas:
+        yield TierValue(tiers.OUTAGES, "min", len(mobility.only_replicas.intersection(outcome.victims)))
     yield TierValue(tiers.MOVES, "min", len(outcome.victims))
     if mobility.minimises_moved_memory:
         memory = cluster.resources.index("memory")

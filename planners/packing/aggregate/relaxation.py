@@ -131,10 +131,14 @@ class AggregateRelaxation:
             # At least the pods of the unused nodes move. With moves, the victims are the movable pods.
             node_of_each_pod = [victim.node for victim in problem.victims for _ in victim.pods]
             terms = self._unused_terms(np.bincount(node_of_each_pod, minlength=len(variables.copies)))
+        elif name == tiers.OUTAGES:
+            assert problem.mobility is not None
+            hosts = problem.state.node_of[sorted(problem.mobility.only_replicas)]
+            terms = self._unused_terms(np.bincount(hosts, minlength=len(variables.copies)))
         else:
             classes = [c for c in variables.placed if tiers.scheduled(problem.classes[c].priority) == name]
             terms = variables.placed_terms(np.array(classes, dtype=np.int64), np.ones(len(classes), np.int64))
-        is_cost = name in (tiers.PRICE, NEW_NODES_TIER, NODES_IN_USE_TIER, tiers.MOVES)
+        is_cost = name in (tiers.PRICE, NEW_NODES_TIER, NODES_IN_USE_TIER, tiers.OUTAGES, tiers.MOVES)
         return Goal(name, "min" if is_cost else "max", terms, terms.low, terms.high)
 
     def _unused_terms(self, weights: Ints) -> Terms:

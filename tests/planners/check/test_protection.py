@@ -1,8 +1,7 @@
 """`check` fails a move answer that disrupts what a later snapshot protects."""
 
 import pytest
-from support.builders.core import cluster, node
-from support.builders.moves import replica
+from support.builders.core import cluster, node, pod
 
 import kubestow as ks
 from kubestow.models.eviction_limits import PodSelector
@@ -11,8 +10,8 @@ from kubestow.planners.check.move_answers import move_answer
 from kubestow.planners.check.moves import check_moves
 
 A, B = node("a"), node("b")
-WEB = replica("web", "a")
-PINNED = replica("pinned", "b").volume(emptyDir={})
+WEB = pod("web").owned("ReplicaSet/web").on("a")
+PINNED = pod("pinned").owned("ReplicaSet/pinned").on("b").volume(emptyDir={})
 
 
 def annotated(builder, key, value):
@@ -20,11 +19,11 @@ def annotated(builder, key, value):
 
 
 def drain(snapshot, **options):
-    return ks.drain(snapshot, ["a"], work_limit=1, **options)
+    return ks.drain(snapshot, ["a"], workers=1, **options)
 
 
 def rebalance(snapshot, **options):
-    return ks.rebalance(snapshot, "free-nodes", work_limit=1, **options)
+    return ks.rebalance(snapshot, "free-nodes", workers=1, **options)
 
 
 def failures(result, snapshot):
@@ -62,4 +61,4 @@ def test_newly_protected_node_fails_the_check():
 
 def test_rolling_drain_of_newly_cordoned_node_fails_the_check():
     result = drain(cluster(A, B, WEB), rolling=1)
-    assert "node a has been cordoned" in failures(result, cluster(A.cordon(), B, WEB))
+    assert "node a has been cordoned" in failures(result, cluster(A.cordoned(), B, WEB))

@@ -16,6 +16,7 @@ from dataclasses import dataclass
 
 from kubestow.framework.cycle.runtime import framework_for
 from kubestow.framework.planning.measures.group_rules import group_violation_messages, nodes_for_member
+from kubestow.framework.planning.moves.ready_replicas import ReadyReplicas
 from kubestow.framework.rules.eviction_budgets import budgets_charged_for
 from kubestow.framework.state.state import State
 from kubestow.models.lifecycle.daemons import is_daemon, is_mirror
@@ -61,6 +62,9 @@ class _MoveSearch:
         self.cluster, self.goal = cluster, goal
         self.replacement_by_pod = replacement_by_pod
         self.minimises_moved_memory = memory
+        self.only_replicas = set(ReadyReplicas(cluster, replacement_by_pod).only_replicas)
+        if self.only_replicas == replacement_by_pod.keys():  # the tier would equal that of the moves
+            self.only_replicas = set()
         self.max_moves = len(replacement_by_pod) if max_moves is None else max_moves
         self.original_by_replacement = {replacement: v for v, replacement in replacement_by_pod.items()}
         self.pending = [i for i in cluster.pending if i not in self.original_by_replacement]
@@ -144,7 +148,8 @@ class _MoveSearch:
             return
         memory = self.cluster.resources.index("memory")
         bytes_moved = sum(int(self.cluster.usage[v][memory]) for v in moved)
-        costs = (*self._goal_costs(), len(moved))
+        outages = [len(self.only_replicas.intersection(moved))] if self.only_replicas else []
+        costs = (*self._goal_costs(), *outages, len(moved))
         if self.minimises_moved_memory:
             costs = (*costs, bytes_moved)
         if self.best_costs is None or costs < self.best_costs:
