@@ -8,7 +8,8 @@ from rich.console import RenderableType
 
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import recorded_extensions
-from ..planners.apply.deferred import deferral, deferred_pods
+from ..models.plan_model import VerdictCondition
+from ..planners.apply.deferred import admission_conditions, deferral, deferred_pods
 from ..planners.apply.move_reading import moves_in
 from ..planners.apply.move_script import move_script
 from ..planners.apply.operations import Steering, operations_of
@@ -44,14 +45,19 @@ def steps_of(
 ) -> Steps:
     """Read a plan or a move answer; the arguments are the options of `apply-plan`."""
     file, document = read_answer(path)
-    conditions = tuple(map(condition_text, recorded_conditions(file, document)))
+    conditions = recorded_conditions(file, document)
     extensions = recorded_extensions(document)
-    notes = {"Extensions": extensions, "Accepted conditions": conditions}
-    unaccepted = () if accept_conditions else conditions
+
+    def header_notes(*further: VerdictCondition) -> dict[str, tuple[str, ...]]:
+        """Refuse conditions that are not accepted, and return the script's further header sections."""
+        texts = tuple(map(condition_text, (*conditions, *further)))
+        require_unconditional(file, () if accept_conditions else texts)
+        return {"Extensions": extensions, "Accepted conditions": texts}
+
     if moves := moves_in(file, document, steering or "gates", nodes):
         if scheduler:
             raise KubestowError("--scheduler requires a plan of solve or compare")
-        require_unconditional(file, unaccepted)
+        notes = header_notes()
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
         return Steps(
@@ -71,7 +77,7 @@ def steps_of(
         raise InputError(
             file, "", "preconditions", "is missing, so no node can be checked; solve the round again"
         )
-    require_unconditional(file, unaccepted)
+    notes = header_notes(*admission_conditions(plan))
     requests, deferred = requests_of(plan), deferred_pods(plan)
     return Steps(
         [item.document() for item in requests],

@@ -243,6 +243,7 @@ class Solution(Result):
         InputError
             If the plan cannot be applied, for example because its pods have no uids.
         """
+        from ..planners.apply.deferred import admission_conditions
         from ..planners.apply.reading import refuse, require_unconditional
         from ..planners.apply.requests import requests_of
         from ..planners.apply.shell import comment
@@ -251,7 +252,8 @@ class Solution(Result):
 
         refuse(self.plan.instance, self.plan, bypass_pdbs=bypass_pdbs)
         if not accept_conditions:
-            require_unconditional(self.plan.instance, list(map(condition_text, self.plan.conditions)))
+            conditions = (*self.plan.conditions, *admission_conditions(self.plan))
+            require_unconditional(self.plan.instance, list(map(condition_text, conditions)))
         requests = as_yaml([versioned(request.document()) for request in requests_of(self.plan)])
         if not self.extensions:
             return requests

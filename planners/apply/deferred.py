@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ...models.plan_model import VerdictCondition
 from ..diagnosis.why.reasons.base import listed
 
 if TYPE_CHECKING:
@@ -26,6 +27,13 @@ def deferred_pods(plan: Plan) -> set[str]:
 def deferral(pods: Collection[str]) -> str:
     """Describe the handling of deferred pods."""
     return f"leave {listed(sorted(pods))} pending until Kueue or Volcano admits the job, if quota allows"
+
+
+def admission_conditions(plan: Plan) -> tuple[VerdictCondition, ...]:
+    """Return a condition if pods are evicted for a deferred pod, since its queue may never admit it."""
+    preemptors = deferred_pods(plan).intersection(eviction.preemptor for eviction in plan.evictions)
+    cause = "pods are evicted for a job that Kueue or Volcano has yet to admit"
+    return (VerdictCondition(cause=cause, pods=tuple(sorted(preemptors))),) if preemptors else ()
 
 
 def with_dependants_deferred(plan: Plan, snapshot: Snapshot) -> Plan:

@@ -203,8 +203,10 @@ maintain() {
 }
 
 require_maintain() {
-  [ "$APPLY" != 1 ] || [ -n "${MAINTAIN:-}" ] ||
-    fail 'MAINTAIN is not set; set it to the command that maintains a node, or to true to only move the pods'
+  [ -z "${MAINTAIN:-}" ] || return 0
+  problem='MAINTAIN is not set; set it to the command that maintains a node, or to true to only move the pods'
+  [ "$APPLY" != 1 ] || fail "$problem"
+  echo "would stop: $problem"
 }
 
 # Kueue or Volcano admits the remaining pods; the step only reports that.

@@ -123,6 +123,7 @@ def test_rolling_drain_without_maintain_says_so(cluster):
     cluster.add(node("n1"), node("n2"))
     answer = cluster.ask("drain", "n1", "--rolling", 1)
     assert "MAINTAIN is not set" in cluster.apply(answer, APPLY="").stdout
+    assert "nothing was changed" in cluster.apply(answer, code=1).stderr
 
 
 def test_drain_handles_group_restart_and_node_bound_pod(cluster):

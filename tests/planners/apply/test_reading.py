@@ -205,6 +205,15 @@ def test_devices_with_binding_conditions_are_refused(tmp_path):
     assert result.stderr == f"kubestow: error: {file}: ResourceClaim default/c: objects: {why}\n"
 
 
+def test_eviction_for_a_job_that_awaits_admission_is_a_condition(tmp_path):
+    objects = cluster(node("a", cpu="1"), pod("v").req(cpu="1").on("a"), pod("p").req(cpu="1").priority(10))
+    document = ks.solve(cluster_of(manifest(objects), tmp_path)[1], work_limit=1).to_dict()
+    document["objects"]["pods"][-1]["needsAdmission"] = True
+    assert "has yet to admit (default/p)" in run(document, tmp_path)[0].stderr
+    script = run(document, tmp_path, "--accept-conditions", "-o", "script")[0].stdout
+    assert "# Accepted conditions\n#   pods are evicted for a job" in script
+
+
 BYPASSED = {
     "a violated PDB": [budget("keep", app="web", allowed=0)],
     "an empty selector": [budget("all", allowed=0)],

@@ -1,10 +1,13 @@
 """`check` fails a move answer that disrupts what a later snapshot protects."""
 
+from dataclasses import replace
+
 import pytest
 from support.builders.core import cluster, node, pod
 
 import kubestow as ks
 from kubestow.models.eviction_limits import PodSelector
+from kubestow.models.lifecycle.owners import with_metadata
 from kubestow.models.moves import MoveOptions
 from kubestow.planners.check.move_answers import move_answer
 from kubestow.planners.check.moves import check_moves
@@ -55,8 +58,10 @@ def test_protection_that_the_options_lift_passes_the_check(plan):
 
 def test_newly_protected_node_fails_the_check():
     result = rebalance(cluster(A, B, WEB, PINNED))
-    protected = annotated(A, "cluster-autoscaler.kubernetes.io/scale-down-disabled", "true")
-    assert "node a may not be freed" in failures(result, cluster(protected, B, WEB, PINNED))
+    later = cluster(A, B, WEB, PINNED)
+    annotations = {"cluster-autoscaler.kubernetes.io/scale-down-disabled": "true"}
+    later = replace(later, nodes=(with_metadata(later.nodes[0], annotations=annotations), later.nodes[1]))
+    assert "node a may not be freed" in failures(result, later)
 
 
 def test_rolling_drain_of_newly_cordoned_node_fails_the_check():

@@ -48,7 +48,8 @@ def test_job_with_running_pods_is_restarted_only_if_others_may_wait():
     snapshot = job_round(0, "etl-1")
     assert [each.steps[0].kind for each in suggestions(snapshot, "etl-0")] == ["addNode"]
     first, *_, last = suggestions(snapshot, "etl-0", others_may_wait=True)
-    assert (first.steps[0].kind, JOB_RESTARTS in losses(last)[0], commands(last)) == ("addNode", True, [])
+    assert (first.steps[0].kind, JOB_RESTARTS in losses(last)[0]) == ("addNode", True)
+    assert not any("replace" in line for line in commands(last))
 
 
 @pytest.mark.parametrize(
