@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 _EVERY_STEP: Final = "every step passes every filter and keeps every PDB"
 _EMPTY: Final = "every node is cordoned and then empty"
 _NEVER_MOVE: Final = "never-move"
-_CHECKED: Final = ("instance", "optimal", "heuristic", "certificates", "premises", "move_options")
+_CHECKED: Final = ("instance", "optimal", "heuristic", "certificates", "premises")
 
 
 def check_moves(snapshot: Snapshot, answer: Drain | Rebalance | Consolidation) -> list[Finding]:
@@ -129,7 +129,7 @@ def check_drain(snapshot: Snapshot, document: Drain) -> list[Finding]:
 
 
 def _drain_findings(snapshot: Snapshot, document: Drain) -> Iterator[Finding]:
-    checked = ("instance", "nodes", "rolling", "verdict", "steps", "stages", "moves", "waits", "move_options")
+    checked = ("instance", "nodes", "rolling", "verdict", "steps", "stages", "moves", "waits")
     if document.verdict != "possible":
         yield Finding(
             f"the drain is {document.verdict}", None, "no steps to replay: relies on `kubestow drain`"
