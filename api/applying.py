@@ -1,6 +1,6 @@
 """Turn a stored result into the requests or operations that apply it, for `kubestow apply-plan`."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -8,6 +8,7 @@ from rich.console import RenderableType
 
 from ..models.errors import InputError, KubestowError
 from ..models.extensions import recorded_extensions
+from ..models.moves import conditions_to_accept
 from ..models.plan_model import VerdictCondition
 from ..planners.apply.deferred import admission_conditions, deferral, deferred_pods
 from ..planners.apply.move_reading import moves_in
@@ -48,16 +49,16 @@ def steps_of(
     conditions = recorded_conditions(file, document)
     extensions = recorded_extensions(document)
 
-    def header_notes(*further: VerdictCondition) -> dict[str, tuple[str, ...]]:
+    def header_notes(to_accept: Iterable[VerdictCondition]) -> dict[str, tuple[str, ...]]:
         """Refuse conditions that are not accepted, and return the script's further header sections."""
-        texts = tuple(map(condition_text, (*conditions, *further)))
+        texts = tuple(map(condition_text, to_accept))
         require_unconditional(file, () if accept_conditions else texts)
         return {"Extensions": extensions, "Accepted conditions": texts}
 
     if moves := moves_in(file, document, steering or "gates", nodes):
         if scheduler:
             raise KubestowError("--scheduler requires a plan of solve or compare")
-        notes = header_notes()
+        notes = header_notes(conditions_to_accept(conditions))
         operations = operations_of(moves)
         report = partial(operations_report, moves.instance, operations)
         return Steps(
@@ -73,16 +74,19 @@ def steps_of(
     if steering or nodes:
         raise KubestowError("--steering and --node require a drain, rebalance or consolidation answer")
     plan = plan_in(file, document, scheduler, bypass_pdbs=bypass_pdbs)
-    if plan.placed() and not plan.preconditions:
-        raise InputError(
-            file, "", "preconditions", "is missing, so no node can be checked; solve the round again"
-        )
-    notes = header_notes(*admission_conditions(plan))
+    notes = header_notes((*conditions, *admission_conditions(plan)))
     requests, deferred = requests_of(plan), deferred_pods(plan)
+
+    def script() -> str:
+        if plan.placed() and not plan.preconditions:
+            message = "is missing, so no node can be checked; solve the round again"
+            raise InputError(file, "", "preconditions", message)
+        return script_of(plan.instance, requests, notes, plan.open_nodes)
+
     return Steps(
         [item.document() for item in requests],
         partial(apply_report, plan, requests),
-        partial(script_of, plan.instance, requests, notes, plan.open_nodes),
+        script,
         warning=f"these steps {deferral(deferred)}" if deferred else "",
         extensions=extensions,
     )

@@ -492,9 +492,7 @@ def _applicable_advice(
     from ..planners.apply.execution import with_refusal
 
     snapshot = snapshot or cluster.snapshot
-    conditions = conditions_for_moves(answer, snapshot)
-    merged = merged_conditions((*conditions, *answer.conditions))
-    answer = with_refusal(answer.model_copy(update={"conditions": merged}))
+    answer = with_refusal(with_notes_and_conditions(answer, (), conditions_for_moves(answer, snapshot)))
     answer = answer.model_copy(update=timetable.remarks())  # with the time of the steps above
     return made_from(Advice(with_notes_and_conditions(answer, notes)), cluster)
 

@@ -7,13 +7,18 @@ is bound to another node. `framework.rules.movable` decides which pods may move.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from pydantic import field_validator
 
 from .eviction_limits import PodSelector
 from .plan import Step
 from .plan_model import PlanModel
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .plan_model import VerdictCondition
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,7 +66,12 @@ class RecordedMoveOptions(PlanModel):
     def options(self) -> MoveOptions:
         """Return the options."""
         selectors = tuple(PodSelector.parse(text) if text else PodSelector("") for text in self.never_move)
-        return MoveOptions(**vars(self) | {"never_move": selectors})
+        return MoveOptions(
+            delete_emptydir_data=self.delete_emptydir_data,
+            ignore_host_path=self.ignore_host_path,
+            ignore_annotations=self.ignore_annotations,
+            never_move=selectors,
+        )
 
 
 class MoveStep(Step):
@@ -101,3 +111,11 @@ NEW_PODS_RUN: Final = (
     "the pods that --expand creates are ready, on the nodes where kube-scheduler may put them"
 )
 """The assumption by which an answer records that it is about a cluster in which those pods run."""
+
+UNTRIED_PODS: Final = "pending pods are left out, and may take capacity first"
+"""A condition that needs no acceptance: before each batch, the script checks that the steps still fit."""
+
+
+def conditions_to_accept(conditions: Iterable[VerdictCondition]) -> tuple[VerdictCondition, ...]:
+    """Return the conditions of a move answer that its script cannot check."""
+    return tuple(condition for condition in conditions if condition.cause != UNTRIED_PODS)

@@ -22,6 +22,7 @@ from ...models.kubernetes.annotations import NEEDS_ADMISSION
 from ...models.lifecycle.operator_budgets import budget_opening_controller
 from ...models.lifecycle.owners import Owners, workloads_in
 from ...models.memory import collection_paused
+from ...models.moves import conditions_to_accept
 from ...models.results.consolidation import Consolidation
 from ...models.results.drain import Drain
 from ...models.results.execution import Execution, InvolvedPod
@@ -67,7 +68,7 @@ def with_refusal(answer: MoveAnswer) -> MoveAnswer:
         return answer
     if (refusal := _refusal_of(answer)) is not None:
         update = {"command": "", "refusal": refusal}
-    elif answer.conditions:
+    elif conditions_to_accept(answer.conditions):
         update = {"command": f"{answer.execution.command} --accept-conditions"}
     else:
         return answer

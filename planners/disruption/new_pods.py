@@ -16,6 +16,7 @@ from ...models.lifecycle.budget_status import with_recounted_budgets
 from ...models.lifecycle.daemons import is_daemon
 from ...models.lifecycle.new_volumes import NewVolumes, bound, with_bindings
 from ...models.lifecycle.owners import is_active, with_spec, with_status
+from ...models.moves import UNTRIED_PODS
 from ...models.plan_model import VerdictCondition
 from ...models.plan_objects import PlanObjects
 from ...solver.api import solve_greedy_round
@@ -126,7 +127,7 @@ def pending_pod_conditions(snapshot: Snapshot) -> tuple[VerdictCondition, ...]:
         "new pods stay pending, and are left out": tuple(
             pod.key for pod in pending if pod.key in snapshot.expanded
         ),
-        "pending pods are left out, and may take capacity first": tuple(untried),
+        UNTRIED_PODS: tuple(untried),
     }
     return tuple(VerdictCondition(cause=cause, pods=pods) for cause, pods in pods_by_cause.items() if pods)
 

@@ -7,13 +7,14 @@ from collections.abc import Iterator
 
 from rich.text import Text
 
+from ...models.moves import conditions_to_accept
 from ...models.results.execution import MoveAnswer
 from ..terminal.text import listed
 
 
 def to_apply(answer: MoveAnswer, command: str) -> str:
     """Return the line that says how to apply an answer."""
-    first = "check the conditions, then save" if answer.conditions else "save"
+    first = "check the conditions, then save" if conditions_to_accept(answer.conditions) else "save"
     return f"To apply, {first} this answer with -o json and run: {command}"
 
 

@@ -20,6 +20,7 @@ from markupsafe import Markup
 
 from ... import __version__
 from ...models.extensions import differing_rules
+from ...models.moves import conditions_to_accept
 from ...models.results.execution import MoveAnswer
 from ..changes.execution import to_apply
 from ..rounds.conditions import condition_text
@@ -149,7 +150,8 @@ def changes_page(answer: ChangeAnswer, snapshot: Snapshot | None = None, file: s
     how = "pipe this answer into" if file == "-" else "run"
     if isinstance(answer, MoveAnswer) and answer.execution:  # a page knows the answer's file
         command = answer.execution.command.replace("ANSWER.json", shlex.quote(file))
-        apply = f"To apply, {'check the conditions, then ' if answer.conditions else ''}{how}: {command}"
+        first = "check the conditions, then " if conditions_to_accept(answer.conditions) else ""
+        apply = f"To apply, {first}{how}: {command}"
         in_terminal = to_apply(answer, answer.execution.command)
         lines = [apply if line == in_terminal else line for line in lines]
         body = [apply if block == in_terminal else block for block in body]

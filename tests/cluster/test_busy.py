@@ -147,7 +147,7 @@ def test_drain_handles_group_restart_and_node_bound_pod(cluster):
     kubectl = cluster.kubectl_with_write_hook(
         pattern="*mutatingadmissionpolicies\\ -f*", command="kubectl delete pod worker-0 -n shop --wait=false"
     )
-    with cluster.applying(answer, KUBECTL=kubectl) as await_output:
+    with cluster.applying(answer, "--accept-conditions", KUBECTL=kubectl) as await_output:
         assert "verify that shop/worker-0 lands on n2" in await_output("once its operator allows it")
         assert (cluster.nodes_of("leader"), cluster.nodes_of("worker")) == (["n3"], ["n2"])
         assert cluster.nodes_of("manager") == ["n1"]

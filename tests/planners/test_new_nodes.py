@@ -114,6 +114,7 @@ def running(annotations, owner="ReplicaSet/web", **spec):
 
 
 SCRATCH = [{"name": "tmp", "emptyDir": {}}]
+HOST_PATH = [{"name": "tmp", "hostPath": {"path": "/tmp"}}]
 # name -> (objects, part of the reason why node a stays, or None if it is removed)
 PROTECTIONS = {
     "control plane": (
@@ -130,9 +131,10 @@ PROTECTIONS = {
     "invalid duration": (running({KARPENTER: "soon"}), None),
     "daemon": (running({KARPENTER: "true"}, "DaemonSet/d"), KARPENTER),
     "emptyDir": (running({}, volumes=SCRATCH), "emptyDir"),
-    "safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=SCRATCH), None),
-    "safe volume": (running({f"{CA}safe-to-evict-local-volumes": "x,tmp"}, volumes=SCRATCH), None),
-    "in memory": (running({}, volumes=[{"name": "tmp", "emptyDir": {"medium": "Memory"}}]), None),
+    "safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=HOST_PATH), None),
+    "emptyDir that is safe to evict": (running({f"{CA}safe-to-evict": "true"}, volumes=SCRATCH), "emptyDir"),
+    "safe volume": (running({f"{CA}safe-to-evict-local-volumes": "x,tmp"}, volumes=HOST_PATH), None),
+    "in memory": (running({}, volumes=[{"name": "tmp", "emptyDir": {"medium": "Memory"}}]), "emptyDir"),
 }
 
 

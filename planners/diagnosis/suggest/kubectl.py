@@ -492,7 +492,7 @@ def _replacement(
     the object only if the server first accepts it in a dry run under another name.
 
     Copies hold the pod's environment, so they are kept in a private folder. That is removed, unless the
-    object was deleted and could not be created again.
+    replacement itself fails: the copy may then be all that is left of the object.
     """
     stem = f"{_name(item.name)[:40]}-{_digest(repr((item.key, patches, requests)))}"
     edits = [_patch("--local -f -", patch) for patch in patches]
@@ -500,14 +500,13 @@ def _replacement(
     edits.append(_patch("--local -f -", {"metadata": {"name": "kubestow-dry-run"}}))
     # Each edit reads the file of the one before. If one fails, the later files are empty and are refused.
     files = [*(f"{stem}/{k}.json" for k in range(1, len(edits))), f"{stem}/dry-run.json"]
-    yield f"mkdir -p -m 700 {stem}"
     for k, (*writing, edit) in enumerate(edits):
         yield from writing
         command = (
             edit.replace("-f -", f"-f {files[k - 1]}", 1)
             if k
-            else f"kubectl get {_object(item)} -o json | {edit}"
+            else f"mkdir -p -m 700 {stem} && kubectl get {_object(item)} -o json | {edit}"
         )
         yield f"{command} -o json > {files[k]}"
-    yield f"kubectl create --dry-run=server -f {files[-1]} && kubectl replace --force -f {files[-2]}"
-    yield f"kubectl get {_object(item)} -o name && rm -r {stem}"
+    replacing = f"kubectl replace --force -f {files[-2]} && rm -r {stem}"
+    yield f"if kubectl create --dry-run=server -f {files[-1]}; then {replacing}; else rm -r {stem}; false; fi"

@@ -108,7 +108,7 @@ REFUSED = [
 def test_inapplicable_plan_is_refused_in_one_line(change, message, plans, tmp_path):
     document = json.loads(json.dumps(plans[0]))
     change(document)
-    result, file = run(document, tmp_path)
+    result, file = run(document, tmp_path, "-o", "script")
     assert result.exit_code == 2
     assert result.stderr == f"kubestow: error: {file}: {message}\n"
     assert result.stdout == ""

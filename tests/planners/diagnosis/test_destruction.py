@@ -100,10 +100,7 @@ def test_pod_with_an_identity_is_not_force_deleted(owner, is_safe):
 @pytest.mark.parametrize("failing, is_kept", [("nothing", False), ("create", False), ("replace", True)])
 def test_copy_of_a_pod_stays_only_if_the_pod_is_lost_and_is_private(failing, is_kept, tmp_path):
     [first, *_] = suggestions(cluster(node("a", cpu="2"), pod("big").req(cpu="3")), "big")
-    (tmp_path / "kubectl").write_text(
-        f'#!/bin/sh\n[ "$1" != {failing} ] || {{ [ "$1" = create ] || touch ../lost; exit 1; }}\n'
-        "[ ! -e ../lost ] && echo password\n"
-    )
+    (tmp_path / "kubectl").write_text(f'#!/bin/sh\n[ "$1" != {failing} ] && echo password\n')
     (tmp_path / "kubectl").chmod(0o755)
     (folder := tmp_path / "here").mkdir()
     environment = {"PATH": f"{tmp_path}:{os.environ['PATH']}"}
