@@ -356,7 +356,9 @@ def test_a_storage_manager_is_evicted_last_and_not_replaced():
     answer = drain(manager, budget(minAvailable=1), app)
     assert (evicted(answer), reasons(answer)) == (["app"], ["stops-with-node"])
     result = CliRunner().invoke(
-        main, ["apply-plan", "-", "-o", "json"], input=answer.model_dump_json(by_alias=True)
+        main,
+        ["apply-plan", "-", "--accept-conditions", "-o", "json"],
+        input=answer.model_dump_json(by_alias=True),
     )
     assert [item["action"] for item in json.loads(result.stdout)][-3:] == ["settle", "stop_pod", "retire"]
 
