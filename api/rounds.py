@@ -105,8 +105,8 @@ def solve(
         If the input is invalid or uses an unsupported feature.
     """
     from ..models.output_file import output_file, require_writable
-    from ..planners.comparison.analyses import analysed, reserve_analyses
-    from ..solver.round_run import RoundRun
+    from ..planners.comparison.analyses import run_analysed
+    from ..solver.round import RoundRequest
 
     options = replace(search_options(search, one_round=True), certifier=certify)
     cluster = weighted(cluster_from(instance), weight_by)
@@ -118,10 +118,14 @@ def solve(
     elif export_tier is not None:
         raise KubestowError("export_tier: requires export_model")
     watch, waited = observer(progress).watch, observer(progress).waited
-    with RoundRun(cluster.snapshot, options, watch, waited) as round_:
-        reserve_analyses(round_)
-        solved, _ = analysed(round_, round_.optimal(progress), partial(_explained, cluster), watch)
-        losses = losses_to(round_.baseline.result(), solved)
+    request = RoundRequest(progress=progress, listener=watch, loading_seconds=waited)
+    answer = run_analysed(
+        cluster.snapshot,
+        options,
+        request,
+        lambda round_: (_explanation(cluster, round_.best, round_.time.deadline), None),
+    )
+    solved, losses = answer.best, losses_to(answer.greedy_runs, answer.best)
     if export_model is not None and not solved.plan.stats.interrupted:
         content = exported(solved, options, export_tier, str(export_model))
         with output_file(str(export_model)) as file:
@@ -150,22 +154,27 @@ def greedy(
     options = search_options({"prefer": prefer})
     cluster = weighted(cluster_from(instance), weight_by)
     solved = solve_greedy_round(_with_limits(cluster, limits), options.prefer, **progress_arguments(progress))
-    plan = _explained(cluster, solved)
+    plan = solved.plan.model_copy(update=_explanation(cluster, solved))
     plan = with_notes_and_conditions(
         plan, (*plan.notes, *contradiction_notes(contradictions(cluster.snapshot, plan)))
     )
     return _solution(cluster, replace(solved, plan=plan), topology)
 
 
-def _explained(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> Plan:
-    """Add preconditions, root causes, broken gangs and notes to a plan."""
+def _explanation(cluster: Cluster, solved: SolvedRound, deadline: Deadline = NEVER) -> dict[str, Any]:
+    """Return a plan's preconditions, root causes, broken gangs and notes."""
     from ..planners.apply.preconditions import with_preconditions
 
     plan, causes = with_preconditions(solved.plan, solved.cluster), _causes(solved, deadline=deadline)
     preemptions = Preemptions.of_plan(solved.cluster, plan)
     notes = (*cluster.notes, *victim_notes(preemptions, deadline), *plan.notes)
     gangs = preemptions.broken_gangs()
-    return plan.model_copy(update={"pending_causes": causes, "notes": notes, "broken_gangs": gangs})
+    return {
+        **{name: value for name, value in plan if value is not getattr(solved.plan, name)},
+        "pending_causes": causes,
+        "notes": notes,
+        "broken_gangs": gangs,
+    }
 
 
 def _causes(

@@ -14,7 +14,7 @@ from kubestow.models.kubernetes.kube_version import KubeVersion
 from kubestow.models.snapshot import Snapshot
 from kubestow.solver.api import load_solver, solve
 from kubestow.solver.options import SolveOptions
-from kubestow.solver.round_run import PLAN_DOCUMENT_PHASE
+from kubestow.solver.replayed_plan import PLAN_DOCUMENT_PHASE
 
 from .openb import TRACE
 from .registry import BenchSpec, Column, register

@@ -1,6 +1,6 @@
 """The solver's interface: from a snapshot to a verified plan.
 
-The time limit covers all stages of a run (`round_run`).
+The time limit covers all stages of a run (`round`).
 
 Ctrl-C ends a search with its best plan, which is still built and replayed. Before the baseline finishes there
 is no plan, so the interrupt is raised. A second Ctrl-C is raised immediately.
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from ..models.progress import ignore_progress
 from .options import ProgressCallback, SolveOptions
-from .round_run import RoundRun
+from .round import RoundRequest, run_greedy, run_round
 
 if TYPE_CHECKING:
     from ..framework.index.cluster import Cluster
@@ -69,22 +69,11 @@ def solve_round(
     after: SolvedRound | None = None,
     like: Cluster | None = None,
 ) -> SolvedRound:
-    """Solve a round as `solve` does, also returning the cluster and final state.
-
-    Parameters
-    ----------
-    waited : float
-        Seconds spent loading the input; they count in `stats.wall_seconds`, not in the time limit.
-    known : Outcome, optional
-        An admissible starting plan, used if it is better than greedy's.
-    after : SolvedRound, optional
-        A similar earlier round to warm-start from (`solver.warm`). It does not change proven tier values, but
-        may change which optimal plan is returned.
-    like : Cluster, optional
-        A cluster with mostly the same pods, whose indexed pod data is reused.
-    """
-    with RoundRun(snapshot, options, watch, waited, after, like) as round_:
-        return round_.with_time_notes(round_.with_final_bounds(round_.optimal(progress, known)))
+    """Solve a round as `solve` does, also returning the cluster and final state; see `RoundRequest`."""
+    request = RoundRequest(
+        progress=progress, listener=watch, loading_seconds=waited, known=known, after=after, like=like
+    )
+    return run_round(snapshot, options, request).best
 
 
 def solve_greedy(snapshot: Snapshot, prefer: str = "none") -> Plan:
@@ -108,8 +97,7 @@ def solve_greedy_round(
     options = SolveOptions(
         prefer=prefer, time_limit=time_limit or SolveOptions.time_limit, outer_time_limit=time_limit or inf
     )
-    with RoundRun(snapshot, options, watch, waited, like=like) as round_:
-        return round_.greedy()
+    return run_greedy(snapshot, options, RoundRequest(listener=watch, loading_seconds=waited, like=like))
 
 
 def solve_both(
@@ -140,9 +128,17 @@ def solve_both_rounds(
     like: Cluster | None = None,
 ) -> tuple[SolvedRound, SolvedRound]:
     """Solve a round as `solve_both` does, also returning the cluster and the final states."""
-    with RoundRun(snapshot, options, watch, waited, like=like) as round_:
-        optimal, greedy = round_.both(progress, known)
-        return round_.with_time_notes(round_.with_final_bounds(optimal)), greedy
+    request = RoundRequest(
+        progress=progress,
+        listener=watch,
+        loading_seconds=waited,
+        known=known,
+        like=like,
+        with_greedy_plan=True,
+    )
+    answer = run_round(snapshot, options, request)
+    assert answer.greedy is not None
+    return answer.best, answer.greedy
 
 
 def load_solver() -> None:

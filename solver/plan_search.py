@@ -1,40 +1,44 @@
 """The two ways in which a round finds its best plan: `PlanSearch`, and `SteeredSearch` for limited rights.
 
-*Polishing* undoes needless evictions and moves pods to preferred nodes. This module is internal.
+*Polishing* undoes needless evictions and moves pods to preferred nodes.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final
 
-from ..framework.planning.default_limits import exceeded_default_limit
+from ..framework.planning.default_limits import exceeded_default_limit, limits_of
+from ..framework.planning.rights.obstacles import may_preempt_under_rights
 from ..models.errors import Unreplayed, is_interrupt
+from ..models.plan import Stats
 from ..models.progress import FINISHING_PHASE
 from ..models.search_methods import LOCAL_SEARCH
 from .backends.interrupts import run_to_the_end
+from .deadline import NEVER, Deadline
 from .engines.engine import require_engine
+from .extension_classes import read_tier_costs
 from .failures import containing_errors
 from .ordering.pdb_order import compliant_victims_first
 from .plans.objective import evaluate_outcome
 from .plans.outcome import Outcome
-from .timetable import is_quick
+from .plans.roles import with_roles
+from .replayed_plan import replayed_plan
+from .timetable import SEARCH_STAGE, is_quick
 from .warm import start_from
 
 if TYPE_CHECKING:
+    from ..encoders.problem import Problem
     from ..framework.index.cluster import Cluster
     from ..models.progress import ProgressListener
-    from .deadline import Deadline
+    from .greedy_run import Baseline
     from .options import Progress, ProgressCallback, SolveOptions
-    from .plans.greedy_baseline import GreedyResult
     from .plans.objective import ObjectiveVector
     from .plans.outcome import SolvedRound
+    from .round_bounds import RoundBounds
     from .round_clock import RoundClock
-    from .search.audit import Audit
-    from .search.late_baseline import LateBaseline
     from .search.result import RoundResult
-    from .spare_core import SpareCoreTask
 
 # With fewer pending pods, a variant of greedy only replaces a worse result, and does not decide among optima.
 _WARM_START_PODS: Final = 50
@@ -42,35 +46,16 @@ _WARM_START_PODS: Final = 50
 _INSTANT: Final = 1e-6
 
 
-class Round(Protocol):
-    """What a search needs of its `RoundRun`."""
-
-    cluster: Cluster
-    clock: RoundClock
-    listener: ProgressListener
-    baseline: SpareCoreTask[GreedyResult]
-    interrupted: bool
-    has_assumed_limits: bool
-
-    @property
-    def audit(self) -> Audit:
-        """The checks of the search's bounds."""
-
-    def settle_limits(self) -> bool:
-        """Wait for greedy's default limits; return whether they are wider than was assumed."""
-
-    def greedy_result(self) -> GreedyResult:
-        """Return greedy's result, after waiting for it."""
-
-    def measure_replay(self) -> None:
-        """Time one pass of greedy's steps through the filters."""
-
-    def end_of_search(self, decoding_seconds: float = 0.0) -> Deadline:
-        """Return when the search must end."""
+def plan_search(
+    cluster: Cluster, clock: RoundClock, greedy: Baseline, bounds: RoundBounds, listener: ProgressListener
+) -> PlanSearch:
+    """Return the search that suits a round's rights."""
+    kind = SteeredSearch if may_preempt_under_rights(cluster) else PlanSearch
+    return kind(cluster, clock, greedy, bounds, listener)
 
 
 class PlanSearch:
-    """The search among all admissible plans. It starts from the plan of the round `after`, if there is one.
+    """The search among all admissible plans, once `greedy` has started.
 
     Attributes
     ----------
@@ -78,52 +63,126 @@ class PlanSearch:
         Whether it starts without greedy's plan.
     """
 
-    def __init__(self, round_: Round, after: SolvedRound | None) -> None:
-        self._round, self._cluster, self._clock, self._after = round_, round_.cluster, round_.clock, after
-        self._late_baseline: LateBaseline | None = None
+    def __init__(
+        self,
+        cluster: Cluster,
+        clock: RoundClock,
+        greedy: Baseline,
+        bounds: RoundBounds,
+        listener: ProgressListener,
+    ) -> None:
+        self._cluster, self._clock, self._listener = cluster, clock, listener
+        self._greedy, self._bounds = greedy, bounds
+        self._problem: Problem | None = None  # if the search starts on it while greedy runs
         self._best = Outcome()  # the plan from which the latest search started
+        self._after: SolvedRound | None = None
         self.is_ahead_of_greedy = False
 
+    def run(
+        self, progress: ProgressCallback | None, known: Outcome | None, after: SolvedRound | None
+    ) -> RoundResult:
+        """Search until only the reserved time is left. It may start from `known`, or the plan of `after`."""
+        greedy, clock, self._after = self._greedy, self._clock, after
+        self._read_tier_costs()
+        if greedy.is_forked:
+            self._start_beside_greedy()
+        if not self.is_ahead_of_greedy:
+            self._settle_limits()
+        if greedy.has_plan and not greedy.is_forked:
+            greedy.plan()
+        elif not self.is_ahead_of_greedy:
+            greedy.measure_replay()
+        with clock.charging(SEARCH_STAGE), clock.under_work_limit():
+            return self._run(progress, known)
+
+    def replayed(self, result: RoundResult) -> tuple[SolvedRound, RoundResult]:
+        """Polish and replay the better of a result and greedy's outcome. The plan has no bounds yet."""
+        from .search.result import without_bounds
+
+        greedy, solved = self._greedy, None
+        is_early = greedy.is_running and not result.interrupted
+        if is_early:  # greedy is rarely better, so do not wait for it
+            result = self._improved(result)
+            if greedy.is_running or not self.with_greedy(result):
+                solved, result = self._replayed(result)
+        if self._settle_limits(waits=not result.interrupted):  # too late to search again
+            result = without_bounds(self._cluster, result)
+            if solved is not None:
+                plan = solved.plan.model_copy(update={"limits": limits_of(self._cluster)})
+                solved = replace(solved, plan=plan)
+        if (better := self.with_greedy(result)) or solved is None:
+            solved, result = self._replayed(self._improved(better or result))
+        run = greedy.result()
+        return replace(solved, baseline=(run.outcome, tuple(tier.value for tier in run.value.tiers))), result
+
+    def end_of_search(self, decoding_seconds: float = 0.0) -> Deadline:
+        """Return when the search must end. It goes on for as long as the answer would wait for greedy."""
+        clock, greedy = self._clock, self._greedy
+        # Decoding passes over a plan twice: to order its steps, and to evaluate it.
+        clock.replay_seconds = decoding_seconds / 2 or clock.replay_seconds
+        is_running = greedy.is_running
+        if greedy.has_wider_limits:  # the search starts again
+            return Deadline.after(0)
+        greedy.receive_plan()
+        if clock.interrupted:
+            raise KeyboardInterrupt
+        greedy_seconds = clock.elapsed if is_running else greedy.result().seconds
+        # Greedy's time stands for the size of the round, so that a small one reserves little.
+        optional = min(self._preference_seconds, greedy_seconds) + clock.analysis_seconds
+        checks = self._bounds.reserved_seconds
+        end = clock.end_of_search(
+            max(optional, checks - clock.reserved_seconds) if clock.can_fork else optional + checks
+        )
+        return max(end, Deadline(greedy.expected_end).reserving(clock.finish_seconds)) if is_running else end
+
     @property
-    def preference_seconds(self) -> float:
+    def _preference_seconds(self) -> float:
         """The time to reserve for moving pods to preferred nodes."""
         return self._clock.preference_seconds
 
-    def start_beside_greedy(self) -> None:
-        """Prepare to search while greedy runs, if local search goes first. Other methods need its plan."""
-        from .search.late_baseline import LateBaseline, problem_to_search_at_once
+    def _read_tier_costs(self) -> None:
+        read_tier_costs(self._cluster, NEVER if self._clock.options.work_limit else self._clock.end)
 
-        round_, clock = self._round, self._clock
+    def _settle_limits(self, *, waits: bool = True) -> bool:
+        """Take over greedy's default limits; return whether they are wider, which voids all bounds."""
+        if is_wider := self._greedy.settle_limits(waits=waits):
+            self._bounds.discard()
+            self._read_tier_costs()
+        return is_wider
+
+    def _start_beside_greedy(self) -> None:
+        """Prepare to search while greedy runs, if local search goes first. Other methods need its plan."""
+        from .search.late_baseline import problem_to_search_at_once
+
+        clock = self._clock
         if clock.options.uses(LOCAL_SEARCH):
             with clock.charging("classes"), containing_errors():
-                if problem := problem_to_search_at_once(self._cluster, clock.end, round_.listener):
-                    self._late_baseline = LateBaseline(problem, round_.baseline, round_.end_of_search)
+                self._problem = problem_to_search_at_once(self._cluster, clock.end, self._listener)
             clock.encoding_seconds = clock.elapsed - clock.indexing_seconds
-        self.is_ahead_of_greedy = self._late_baseline is not None
+        self.is_ahead_of_greedy = self._problem is not None
 
-    def run(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
-        """Search until only the reserved time is left."""
-        round_, cluster, clock = self._round, self._cluster, self._clock
+    def _run(self, progress: ProgressCallback | None, known: Outcome | None) -> RoundResult:
+        clock = self._clock
         if self.is_ahead_of_greedy:  # the first turn takes long enough to need a phase
-            round_.listener("searching for a first plan")
+            self._listener("searching for a first plan")
         self._best = self._first_plan(known)
         try:
             from .decomposition import search  # noqa: F401 - Ctrl-C must not lose the plan while this loads
 
             require_engine(clock.options)
-            if not round_.interrupted:
-                options = clock.options if self._late_baseline else self._until(round_.end_of_search())
+            if not clock.interrupted:
+                options = clock.options if self._problem else self._until(self.end_of_search())
                 with containing_errors():  # after an internal error, continues below the block
                     return self._best_plan(progress, options, known)
         except BaseException as error:
             if not is_interrupt(error):
                 raise
-            round_.interrupted = True
+            clock.interrupted = True
         # Reached after Ctrl-C, before or during the search, or after an internal error.
         from .search.result import result_without_search
 
         return result_without_search(
-            cluster, self._best, clock.options.prefer, interrupted=round_.interrupted
+            self._cluster, self._best, clock.options.prefer, interrupted=clock.interrupted
         )
 
     def _until(self, end: Deadline) -> SolveOptions:
@@ -134,45 +193,79 @@ class PlanSearch:
     ) -> RoundResult:
         """Search once, and again for a `share` of the time if greedy then widens the default limits."""
         from .decomposition.search import search_round
+        from .search.late_baseline import LateBaseline
 
-        round_, cluster = self._round, self._cluster
+        greedy, cluster = self._greedy, self._cluster
 
         def report(update: Progress) -> None:
             if progress:
-                progress(replace(update, bound=None) if round_.has_assumed_limits else update)
+                progress(replace(update, bound=None) if greedy.has_assumed_limits else update)
 
         search = partial(
             search_round,
             cluster,
             progress=progress and report,
             start=self._clock.start,
-            listener=round_.listener,
+            listener=self._listener,
         )
-        warm_start = start_from(self._after, cluster) if self._after else None
         result = search(
-            self._best, options, warm_start=warm_start, baseline=self._late_baseline, audit=round_.audit
+            self._best,
+            options,
+            warm_start=start_from(self._after, cluster) if self._after else None,
+            baseline=LateBaseline(self._problem, greedy.task, self.end_of_search) if self._problem else None,
+            audit=self._bounds.audit,
         )
-        if result.interrupted or not round_.has_assumed_limits:
+        if result.interrupted or not greedy.has_assumed_limits:
             return result
-        if share == 1 and round_.baseline.is_running and round_.end_of_search().expired:
-            return result  # its plan is finished while greedy runs
+        if share == 1 and greedy.is_running and self.end_of_search().expired:
+            return result  # its plan is replayed while greedy runs
         self._best = result.best
-        if not round_.settle_limits():
+        if not self._settle_limits():
             return result
-        self.is_ahead_of_greedy, self._late_baseline = False, None
+        self.is_ahead_of_greedy, self._problem = False, None
         self._best = self._first_plan(result.best)
-        options = self._until(round_.end_of_search().fraction(share))
-        return search(self._best, options, audit=round_.audit).after(result)
+        options = self._until(self.end_of_search().fraction(share))
+        return search(self._best, options, audit=self._bounds.audit).after(result)
+
+    def _improved(self, result: RoundResult) -> RoundResult:
+        """Start the final bounds, and polish the plan meanwhile."""
+        self._bounds.start(result, beside_greedy=self._greedy.is_running)
+        with self._clock.under_work_limit():
+            result = self.polished(result)
+        self._clock.interrupted |= result.interrupted
+        return result
+
+    def _replayed(self, result: RoundResult) -> tuple[SolvedRound, RoundResult]:
+        def final_steps() -> tuple[Outcome, ObjectiveVector]:
+            outcome, value = self.in_final_order(result.best, result.valuation)
+            return with_roles(self._cluster, outcome), value
+
+        stats = Stats(
+            variables=result.variables,
+            constraints=result.constraints,
+            verified=True,
+            admissible=result.best.admissible,
+        )
+        solved, value = replayed_plan(
+            self._cluster,
+            final_steps,
+            "optimal",
+            stats,
+            self._clock.end_of_finish,
+            self._clock,
+            self._listener,
+        )
+        return solved, replace(result, valuation=value)
 
     def polished(self, result: RoundResult) -> RoundResult:
         """Polish the best plan. Ctrl-C waits for this, unless it comes twice."""
         from .finishing import polished
 
-        round_, clock, options = self._round, self._clock, self._clock.options
+        clock, options = self._clock, self._clock.options
         if not (result.best.admissible and options.uses(LOCAL_SEARCH)):
             return result
-        round_.listener(FINISHING_PHASE)
-        baseline = {} if round_.baseline.is_running else round_.greedy_result().outcome.placed
+        self._listener(FINISHING_PHASE)
+        baseline = {} if self._greedy.is_running else self._greedy.result().outcome.placed
         # A caller that optimises only the leading tiers does not care which nodes the pods get.
         seconds = 0.0 if result.interrupted or options.tiers is not None else clock.preference_seconds
         if not (is_quick(clock.replay_seconds) or clock.replay_seconds < clock.end_of_finish.remaining):
@@ -197,9 +290,9 @@ class PlanSearch:
         A search that started from greedy's plan keeps its own in a tie. Any other does not, since greedy's
         nodes suit the pods' soft constraints.
         """
-        if result.interrupted and self._round.baseline.is_running:
+        if result.interrupted and self._greedy.is_running:
             raise KeyboardInterrupt
-        greedy, costs = self._round.greedy_result(), result.valuation.costs
+        greedy, costs = self._greedy.result(), result.valuation.costs
         variant = self._unchecked_variant()
         if variant and self._costs(variant) < min(costs, greedy.value.costs):
             return self._with_plan(result, variant)
@@ -216,7 +309,7 @@ class PlanSearch:
     def _first_plan(self, known: Outcome | None) -> Outcome:
         if self.is_ahead_of_greedy:
             return known or Outcome()
-        greedy = self._round.greedy_result()
+        greedy = self._greedy.result()
         start = self._with_variant(known) if len(self._cluster.pending) >= _WARM_START_PODS else known
         return start if start and self._costs(start) < greedy.value.costs else greedy.outcome
 
@@ -227,11 +320,11 @@ class PlanSearch:
 
     def _unchecked_variant(self) -> Outcome | None:
         """Return greedy's best variant, if it may be the answer as it is."""
-        return self._round.greedy_result().best_variant
+        return self._greedy.result().best_variant
 
     def _with_variant(self, known: Outcome | None) -> Outcome | None:
         """Return the better of a plan and greedy's best variant."""
-        variant = self._round.greedy_result().best_variant
+        variant = self._greedy.result().best_variant
         return min(known, variant, key=self._costs) if known and variant else known or variant
 
     def _costs(self, outcome: Outcome) -> tuple[int, ...]:
@@ -248,11 +341,11 @@ class SteeredSearch(PlanSearch):
     """The search among steered runs (`solver.steering`). Cycles choose the victims, so no edit may."""
 
     @property
-    def preference_seconds(self) -> float:
+    def _preference_seconds(self) -> float:
         """Nothing, since a plan with victims is not polished."""
         return 0.0
 
-    def start_beside_greedy(self) -> None:
+    def _start_beside_greedy(self) -> None:
         """Look for the bounds and the first guide meanwhile."""
         self.is_ahead_of_greedy = True
 
@@ -268,7 +361,7 @@ class SteeredSearch(PlanSearch):
         return outcome, value
 
     def _first_plan(self, known: Outcome | None) -> Outcome:
-        return Outcome() if self.is_ahead_of_greedy else self._round.greedy_result().outcome
+        return Outcome() if self.is_ahead_of_greedy else self._greedy.result().outcome
 
     def _best_plan(
         self, progress: ProgressCallback | None, options: SolveOptions, known: Outcome | None
@@ -276,12 +369,10 @@ class SteeredSearch(PlanSearch):
         """Let the ordinary search give the bounds and a guide. Its plans are not reported as progress."""
         from .steering.search import BOUNDING_SHARE, Starts, search_steered_runs
 
-        round_ = self._round
-
         def starts() -> Starts:
             if self.is_ahead_of_greedy:
-                round_.measure_replay()
-            greedy, end = round_.greedy_result(), round_.end_of_search()
+                self._greedy.measure_replay()
+            greedy, end = self._greedy.result(), self.end_of_search()
             guide = greedy.better_run.outcome if greedy.better_run else None
             return Starts(greedy.outcome, self._with_variant(known), end, guide)
 
@@ -291,7 +382,7 @@ class SteeredSearch(PlanSearch):
     def with_greedy(self, result: RoundResult) -> RoundResult | None:
         """Also let any run of greedy within the limits be the answer, with its steps as they are."""
         own = super().with_greedy(result)
-        run = self._round.greedy_result().better_run
+        run = self._greedy.result().better_run
         if run is None or run.value.costs >= (own or result).valuation.costs:
             return own
         return replace(result, best=run.outcome, valuation=run.value)

@@ -12,17 +12,23 @@ import sys
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import accumulate
-from typing import TYPE_CHECKING, Final
+from math import inf
+from typing import TYPE_CHECKING, Final, TypeVar
 
+from ..models.memory import collection_paused
+from .backends.interrupts import run_to_the_end
 from .deadline import NEVER, Deadline, monotonic
 from .engines.engine import has_spare_core
-from .timetable import Timetable, pass_seconds, preference_seconds
+from .timetable import Timetable, at_least_quick, pass_seconds, preference_seconds
 from .work import is_metering, metering
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
+    from ..models.plan import Stats
     from .options import SolveOptions
+
+T = TypeVar("T")
 
 #: The share of a work limit for the steps after the search, and the most time for a note.
 OPTIONAL_SHARE: Final = 0.1
@@ -38,13 +44,15 @@ _FORK_SECONDS: Final = 4.0
 class RoundClock(Timetable):
     """The deadlines of a run that starts now.
 
-    `analysis_finishes` has the time of each of the caller's analyses, in their order.
+    `analysis_finishes` has the time of each of the caller's analyses, in their order. `interrupted` says
+    whether Ctrl-C has ended the time.
     """
 
-    def __init__(self, options: SolveOptions) -> None:
+    def __init__(self, options: SolveOptions, loading_seconds: float = 0.0) -> None:
         is_timed = options.work_limit is None
         super().__init__(options.time_limit, is_timed=is_timed, outer_limit=options.outer_time_limit)
-        self.options = options
+        self.options, self._loading_seconds = options, loading_seconds
+        self.interrupted = False
         self.measured_finish: float | None = None
         self.replay_seconds = 0.0  # of the latest pass of a plan through the filters
         self.encoding_seconds = 0.0  # to group the pods into classes, if that precedes the search
@@ -116,6 +124,27 @@ class RoundClock(Timetable):
     def end_of_polishing(self) -> Deadline:
         """When the best plan must no longer change."""
         return self.end_of_finish.reserving(self.short_step_seconds + self.analysis_seconds)
+
+    @property
+    def note_seconds(self) -> float:
+        """The most time for an analysis that a caller adds after the round, and that only feeds a note."""
+        if self.options.work_limit:
+            return inf
+        return at_least_quick(
+            Deadline.after(min(OPTIONAL_SHARE * self.time_limit, self.end.remaining))
+        ).remaining
+
+    def to_the_end(self, work: Callable[[], T]) -> T:
+        """Run a step that the answer needs, deferring the first Ctrl-C."""
+        with collection_paused():  # a full garbage collection costs as much as building the plan
+            result, interrupted = run_to_the_end(work)
+        self.interrupted |= interrupted
+        return result
+
+    def timed(self, stats: Stats, start: float, **fields: object) -> Stats:
+        """Return a plan's statistics with its time, whether Ctrl-C was received, and further fields."""
+        seconds = round(self._loading_seconds + monotonic() - start, 3)
+        return stats.model_copy(update={"wall_seconds": seconds, "interrupted": self.interrupted, **fields})
 
     @contextmanager
     def under_work_limit(self) -> Iterator[None]:

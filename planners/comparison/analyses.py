@@ -1,92 +1,123 @@
-"""The steps of `solve` and `compare` after the replay: analyses of the best plan, and its final bounds.
+"""The analyses of `solve` and `compare`, which take the replayed plan and return further fields for it.
 
-The analyses are optional. One that misses the time limit is absent from the answer, and a note says so.
+They are optional. One that misses the time limit is absent from the answer, and a note says so.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias
 
 from ...framework.rules.rights import is_held
+from ...models.memory import collection_paused
+from ...solver.backends.interrupts import run_to_the_end
 from ...solver.optional_steps import OptionalSteps, Steps
-from ..harm.extra_rights import RightsCount, with_counted_rights
+from ...solver.round import Findings, run_round
+from ..harm.extra_rights import RightsCount, rights_fields
 from .equal_rights import EqualRightsSearch
 from .without_violations import estimate_without_violations, with_searched_alternative
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping, Sequence
 
+    from ...framework.index.cluster import Cluster
     from ...models.plan import Plan
-    from ...models.progress import ProgressListener
-    from ...solver.deadline import Deadline
-    from ...solver.plans.outcome import SolvedRound
-    from ...solver.round_run import RoundRun
+    from ...models.snapshot import Snapshot
+    from ...solver.options import SolveOptions
+    from ...solver.round import ReplayedRound, RoundAnswer, RoundRequest
+
+Explain: TypeAlias = "Callable[[ReplayedRound], tuple[Mapping[str, Any], Any]]"
+"""Returns fields of the best plan, such as root causes, and any other value. It always runs."""
 
 # The time of an analysis, as a multiple of that to build and replay the plan.
 _COUNT_FINISHES: Final = 1.5
 _EQUAL_RIGHTS_FINISHES: Final = 4.0
 
 
-def reserve_analyses(round_: RoundRun, *, with_equal_rights: bool = False) -> None:
-    """Let a round's search leave time for the analyses, if its plan can have victims."""
-    cluster = round_.cluster
-    highest = max(cluster.levels, default=None)
-    if highest is not None and any(cluster.pods[i].priority < highest for i in cluster.bound):
-        has_second_plan = with_equal_rights and not is_held(cluster)
-        round_.clock.analysis_finishes = (_COUNT_FINISHES, _EQUAL_RIGHTS_FINISHES)[: 1 + has_second_plan]
+class Analysed(NamedTuple):
+    """The other value of `explain` and, in a comparison, the best plan found with kube-scheduler's rights."""
+
+    explained: Any
+    equal_rights: Plan | None
 
 
-def analysed(
-    round_: RoundRun,
-    best: SolvedRound,
-    explain: Callable[[SolvedRound, Deadline], Plan],
-    watch: ProgressListener,
+def run_analysed(
+    snapshot: Snapshot,
+    options: SolveOptions,
+    request: RoundRequest,
+    explain: Explain,
     *,
-    greedy: Plan | None = None,
     without_violations: bool = True,
-) -> tuple[SolvedRound, Plan | None]:
-    """Return the complete answer and, given `greedy`, the best plan found with kube-scheduler's rights.
+) -> RoundAnswer:
+    """Run a round with its analyses, whose value is `Analysed`."""
+    analyses = Analyses(options, explain, request.with_greedy_plan, without_violations)
+    answer = run_round(snapshot, options, request, analyses)
+    if not analyses.seeks_alternative(answer.best.plan):
+        return answer
+    plan = with_searched_alternative(answer.best, options, answer.deadline, request.listener)
+    return answer._replace(best=replace(answer.best, plan=plan))
 
-    `explain` adds the caller's results, such as root causes. It always runs, beside the later analyses.
-    """
-    clock, deadline = round_.clock, round_.start_analyses()
-    runs = round_.baseline.result()
-    rights = RightsCount(best.cluster, best.outcome, [runs.outcome, *(runs.better_run or ())[:1]])
-    estimate = partial(estimate_without_violations, best)
-    fair = EqualRightsSearch(rights, runs, clock, deadline)
-    violates = without_violations and any(eviction.violates for eviction in best.plan.evictions)
-    on_rights: list[Callable[[], object]] = [rights.relying_pods]
-    on_rights += [fair.first_plan, fair.better_plan] if greedy else []
-    chains: list[Steps] = [on_rights if rights.applies else [], [estimate] if violates else []]
 
-    is_forked = clock.forks
-    with OptionalSteps([] if round_.interrupted else chains, deadline, forked=is_forked) as steps:
+@dataclass(frozen=True)
+class Analyses:
+    """The extra rights of a plan, its alternatives without them and without violations, and `explain`."""
 
-        def with_rights(plan: Plan, by: Deadline) -> Plan:
-            relying = steps.result(rights.relying_pods, by) if rights.applies else {}
-            return with_counted_rights(best.cluster, plan, relying)
+    options: SolveOptions
+    explain: Explain
+    is_comparison: bool = False
+    without_violations: bool = True
 
-        # Greedy's root causes name the rights, if those are known while there is still time for the causes.
-        counted = best
-        if greedy or not is_forked:
-            end_of_waiting = deadline.reserving(clock.short_step_seconds if is_forked else 0.0)
-            counted = replace(best, plan=with_rights(best.plan, end_of_waiting))
-        plan = with_rights(round_.to_the_end(lambda: explain(counted, deadline)), deadline)
-        equal_rights = steps.result(fair.first_plan) if plan.extra_rights else None
-        plan = plan.model_copy(update={"without_violations": steps.result(estimate)})
-        equal_rights = equal_rights and (steps.result(fair.better_plan) or equal_rights)
-        round_.interrupted |= steps.interrupted
-    if not round_.interrupted:
-        if plan.extra_rights_unknown:
-            clock.omit("check whether kube-scheduler could make the plan's preemptions")
-        if violates and not plan.without_violations:
-            clock.omit("find a plan without PDB violations")
-        if greedy and plan.extra_rights and not equal_rights:
-            clock.omit("find a plan with only kube-scheduler's preemptions")
+    def seeks_alternative(self, plan: Plan) -> bool:
+        """Whether a plan gets an alternative without PDB violations."""
+        return self.without_violations and any(eviction.violates for eviction in plan.evictions)
 
-    best = round_.with_final_bounds(replace(best, plan=plan))
-    if violates:
-        best = replace(best, plan=with_searched_alternative(best, clock.options, clock.end_of_work, watch))
-    return round_.with_time_notes(best), None if equal_rights is None else equal_rights.plan or greedy
+    def finishes(self, cluster: Cluster) -> Sequence[float]:
+        """Return the time to leave for each analysis; none unless the plan can have victims."""
+        highest = max(cluster.levels, default=None)
+        if highest is None or all(cluster.pods[i].priority >= highest for i in cluster.bound):
+            return ()
+        return (_COUNT_FINISHES, _EQUAL_RIGHTS_FINISHES)[: 1 + (self.is_comparison and not is_held(cluster))]
+
+    def run(self, round_: ReplayedRound) -> Findings:
+        """Run the optional analyses, if possible in processes beside `explain`."""
+        best, runs, greedy, time = round_
+        rights = RightsCount(best.cluster, best.outcome, [runs.outcome, *(runs.better_run or ())[:1]])
+        estimate, violates = partial(estimate_without_violations, best), self.seeks_alternative(best.plan)
+        fair = EqualRightsSearch(rights, runs, self.options, time)
+        on_rights: list[Callable[[], object]] = [rights.relying_pods]
+        on_rights += [fair.first_plan, fair.better_plan] if greedy else []
+        chains: list[Steps] = [on_rights if rights.applies else [], [estimate] if violates else []]
+
+        with OptionalSteps(
+            [] if time.is_interrupted else chains, time.deadline, forked=time.may_fork
+        ) as steps:
+
+            def counted(reserved_seconds: float = 0.0) -> dict[str, Any]:
+                by = time.deadline.reserving(reserved_seconds)
+                return rights_fields(
+                    best.cluster, steps.result(rights.relying_pods, by) if rights.applies else {}
+                )
+
+            # Greedy's root causes name the rights, if those are known while there is time for the causes.
+            if greedy or not time.may_fork:
+                plan = best.plan.model_copy(update=counted(time.short_step_seconds if time.may_fork else 0.0))
+                round_ = round_._replace(best=replace(best, plan=plan))
+            with collection_paused():
+                (explained_fields, explained), was_interrupted = run_to_the_end(partial(self.explain, round_))
+            fields = {**explained_fields, **counted()}
+            equal_rights = steps.result(fair.first_plan) if fields["extra_rights"] else None
+            fields["without_violations"] = steps.result(estimate)
+            equal_rights = equal_rights and (steps.result(fair.better_plan) or equal_rights)
+
+        is_missing = {
+            "check whether kube-scheduler could make the plan's preemptions": fields["extra_rights_unknown"],
+            "find a plan without PDB violations": violates and not fields["without_violations"],
+            "find a plan with only kube-scheduler's preemptions": (
+                greedy and fields["extra_rights"] and not equal_rights
+            ),
+        }
+        is_interrupted = time.is_interrupted or was_interrupted or steps.interrupted
+        omitted = [step for step, missing in is_missing.items() if missing and not is_interrupted]
+        fair_plan = equal_rights.plan or greedy.plan if equal_rights and greedy else None
+        return Findings(fields, omitted, is_interrupted, Analysed(explained, fair_plan))

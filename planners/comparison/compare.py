@@ -7,7 +7,8 @@ objective in order of importance; for example, `scheduled[P]` counts the placed 
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...framework.planning.measures.running_pods import running_pods
 from ...models.plan import (
@@ -24,10 +25,10 @@ from ...models.progress import ignore_progress
 from ...models.tiers import importance, kind_of
 from ...solver.api import SolveOptions, solve
 from ...solver.deadline import monotonic
-from ...solver.round_run import RoundRun
+from ...solver.round import ReplayedRound, RoundRequest
 from ..harm.gangs import with_broken_gangs
 from ..harm.notes import harm_notes
-from .analyses import analysed, reserve_analyses
+from .analyses import run_analysed
 from .given import score_given
 
 if TYPE_CHECKING:
@@ -38,7 +39,6 @@ if TYPE_CHECKING:
     from ...models.pending import PendingCause
     from ...models.progress import ProgressListener
     from ...models.snapshot import Snapshot
-    from ...solver.deadline import Deadline
     from ...solver.options import ProgressCallback
     from ...solver.plans.outcome import SolvedRound
 
@@ -80,38 +80,27 @@ def compare(
     options = options or SolveOptions()
     given_round = None if given is None else score_given(snapshot, given, options)
     start_outcome = given_round.outcome if given_round and given_round.outcome.admissible else None
-    harm: list[str] = []
-    others = {"given": given_round} if given_round else {}
-
-    def explain(best: SolvedRound, deadline: Deadline) -> Plan:
-        plan, start = best.plan, monotonic()
-        causes_of = None if plan.stats.interrupted else diagnose
-        for name, other in others.items():
-            if causes_of and other.plan.unschedulable:
-                causes = {"pending_causes": causes_of(other, plan)}
-                others[name] = replace(other, plan=other.plan.model_copy(update=causes))
-        if causes_of and deadline.remaining > monotonic() - start:  # otherwise it names only the filters
-            plan = plan.model_copy(update={"pending_causes": causes_of(best, plan)})
-        harm.extend(harm_notes(best, others["greedy"], deadline=deadline, counts_pods=False))
-        return plan
-
-    with RoundRun(snapshot, options, watch, waited, with_variants=with_variants) as round_:
-        reserve_analyses(round_, with_equal_rights=True)
-        best, others["greedy"] = round_.both(progress, start_outcome)
-        best, equal_rights = analysed(
-            round_, best, explain, watch, greedy=others["greedy"].plan, without_violations=without_violations
-        )
-        runs = GreedyVariants(runs=round_.baseline.result().variants)
-    optimal, greedy = (prepare(each.plan, each.cluster) for each in (best, others["greedy"]))
+    request = RoundRequest(
+        progress=progress,
+        listener=watch,
+        loading_seconds=waited,
+        known=start_outcome,
+        with_greedy_plan=True,
+        with_variants=with_variants,
+    )
+    explain = partial(_explain, given_round, diagnose)
+    answer = run_analysed(snapshot, options, request, explain, without_violations=without_violations)
+    best, (explained, equal_rights) = answer.best, answer.analysis
+    optimal, greedy, runs = best.plan, explained.greedy, GreedyVariants(runs=answer.greedy_runs.variants)
     comparison = compared(optimal, greedy)
     has_runs = with_variants and comparison.first_difference and not optimal.stats.interrupted
     comparison = comparison.model_copy(
         update={
             "running": running_pods(best.cluster, optimal, greedy, equal_rights),
-            "notes": tuple(harm),
+            "notes": explained.harm,
             "equal_rights": equal_rights,
             "greedy_variants": runs if has_runs else None,
-            "given": others["given"].plan if given_round else None,
+            "given": explained.given,
         }
     )
     comparison = with_broken_gangs(comparison, best.cluster)
@@ -123,6 +112,35 @@ def compare(
     else:
         plan = optimal
     return comparison.model_copy(update={"without_evictions": reliant(optimal, plan)})
+
+
+class _Explained(NamedTuple):
+    """The other schedulers' plans with their causes, and the notes on harm that no tier counts."""
+
+    greedy: Plan
+    given: Plan | None
+    harm: tuple[str, ...]
+
+
+def _explain(
+    given: SolvedRound | None,
+    diagnose: Callable[[SolvedRound, Plan], tuple[PendingCause, ...]] | None,
+    round_: ReplayedRound,
+) -> tuple[dict[str, Any], _Explained]:
+    best, greedy, deadline, start = round_.best, round_.greedy, round_.time.deadline, monotonic()
+    assert greedy is not None
+    causes_of = None if round_.time.is_interrupted else diagnose
+
+    def with_causes(other: SolvedRound) -> Plan:
+        if not (causes_of and other.plan.unschedulable):
+            return other.plan
+        return other.plan.model_copy(update={"pending_causes": causes_of(other, best.plan)})
+
+    given_plan, greedy_plan, fields = with_causes(given) if given else None, with_causes(greedy), {}
+    if causes_of and deadline.remaining > monotonic() - start:  # otherwise it names only the filters
+        fields["pending_causes"] = causes_of(best, best.plan)
+    harm = harm_notes(best, greedy, deadline=deadline, counts_pods=False)
+    return fields, _Explained(greedy_plan, given_plan, tuple(harm))
 
 
 def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:

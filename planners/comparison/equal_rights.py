@@ -12,11 +12,13 @@ from ...models.plan import Plan, Stats
 from ...solver.deadline import Deadline, uninterrupted
 from ...solver.plans.document import build_plan
 from ...solver.plans.replay import replay
-from ...solver.round_clock import OPTIONAL_SHARE, RoundClock
+from ...solver.round_clock import OPTIONAL_SHARE
 from ...solver.work import metering
 
 if TYPE_CHECKING:
+    from ...solver.options import SolveOptions
     from ...solver.plans.greedy_baseline import GreedyResult
+    from ...solver.round import AnalysisTime
     from ...solver.steering.search import RunSearch
     from ..harm.extra_rights import RightsCount
 
@@ -36,9 +38,11 @@ class EqualRights(NamedTuple):
 class EqualRightsSearch:
     """Two optional steps, in this order. Each gives None unless the count has found extra rights."""
 
-    def __init__(self, rights: RightsCount, greedy: GreedyResult, clock: RoundClock, end: Deadline) -> None:
-        self._rights, self._greedy, self._clock, self._end = rights, greedy, clock, end
-        self._options = replace(clock.options, workers=1, engine="local", dask=None, certifier=None)
+    def __init__(
+        self, rights: RightsCount, greedy: GreedyResult, options: SolveOptions, time: AnalysisTime
+    ) -> None:
+        self._rights, self._greedy, self._time = rights, greedy, time
+        self._options = replace(options, workers=1, engine="local", dask=None, certifier=None)
         self._search: RunSearch | None = None
 
     def first_plan(self) -> EqualRights | None:
@@ -60,7 +64,7 @@ class EqualRightsSearch:
             return None
         first, greedy, work_limit = search.incumbent.best, self._greedy, self._options.work_limit
         # So that a quick answer does not wait, this search takes no longer than the run so far.
-        seconds = min(_SEARCH_SHARE * self._end.remaining, max(self._clock.elapsed, _MIN_SECONDS))
+        seconds = min(_SEARCH_SHARE * self._time.deadline.remaining, max(self._time.elapsed, _MIN_SECONDS))
         if not work_limit and seconds < _MIN_RUNS * search.run_seconds:
             return None
         with self._metering(), uninterrupted():

@@ -11,7 +11,7 @@ from collections import Counter, defaultdict
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import product
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import numpy as np
 
@@ -44,11 +44,11 @@ def with_extra_rights(solved: SolvedRound, plan: Plan | None = None) -> Plan:
     """Return a round's plan, or a later version of it, with its `extra_rights` or `extra_rights_unknown`."""
     greedy = [solved.baseline[0]] if solved.baseline else []
     relying = relying_pods(solved.cluster, solved.outcome, solved.note_seconds, greedy)
-    return with_counted_rights(solved.cluster, plan or solved.plan, relying)
+    return (plan or solved.plan).model_copy(update=rights_fields(solved.cluster, relying))
 
 
-def with_counted_rights(cluster: Cluster, plan: Plan, relying: Mapping[int, rights.Right] | None) -> Plan:
-    """Add the result of `relying_pods` to a plan."""
+def rights_fields(cluster: Cluster, relying: Mapping[int, rights.Right] | None) -> dict[str, Any]:
+    """Return the result of `relying_pods` as fields of a plan."""
     pods_by_key: dict[tuple[str, int], list[str]] = defaultdict(list)
     for i, right in (relying or {}).items():
         pods_by_key[right.name, cluster.pods[i].priority].append(cluster.pods[i].key)
@@ -56,7 +56,7 @@ def with_counted_rights(cluster: Cluster, plan: Plan, relying: Mapping[int, righ
         ExtraRight(right=name, priority=priority, pods=tuple(sorted(pods)))
         for (name, priority), pods in sorted(pods_by_key.items(), key=lambda item: (-item[0][1], item[0][0]))
     )
-    return plan.model_copy(update={"extra_rights": tuple(entries), "extra_rights_unknown": relying is None})
+    return {"extra_rights": tuple(entries), "extra_rights_unknown": relying is None}
 
 
 def relying_pods(

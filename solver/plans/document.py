@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final, Literal
+from typing import TYPE_CHECKING, Any, Final, Literal
 
 from ...framework.dra.index import claim_keys
 from ...framework.planning.default_limits import limits_of
@@ -140,15 +140,15 @@ def build_plan(
         greedy_variant=outcome.variant,
         notes=(COUNTER_LEAK.note(cluster.release.version),) if names_leak else (),
     )
-    return with_bounds(plan, valuation, bounds or {})
+    return plan.model_copy(update=bound_fields(valuation, bounds or {}))
 
 
-def with_bounds(plan: Plan, valuation: ObjectiveVector, bounds: Mapping[str, Bound]) -> Plan:
-    """Return a plan with the tiers, status and certificates that follow from some bounds."""
+def bound_fields(valuation: ObjectiveVector, bounds: Mapping[str, Bound]) -> dict[str, Any]:
+    """Return a plan's tiers, status and certificates that follow from some bounds."""
     tiers = tiers_of(valuation, bounds)
     status = "OPTIMAL" if all(tier.proven for tier in tiers) else "FEASIBLE"
     certificates = tuple(bound.certificate for bound in bounds.values() if bound.certificate)
-    return plan.model_copy(update={"tiers": tiers, "status": status, "certificates": certificates})
+    return {"tiers": tiers, "status": status, "certificates": certificates}
 
 
 def _evictions(cluster: Cluster, outcome: Outcome, valuation: ObjectiveVector) -> tuple[Eviction, ...]:

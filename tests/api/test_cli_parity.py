@@ -13,7 +13,7 @@ import kubestow as ks
 from kubestow.api.search import TYPES, Search
 from kubestow.api.simulations import read_scenario
 from kubestow.cli import main
-from kubestow.solver import round_run as solver
+from kubestow.solver import replayed_plan as solver
 
 FILE, POD, GROUPS = "cluster.yaml", "mill/giant-0", ["node-groups.yaml"]
 MISSPELT = """

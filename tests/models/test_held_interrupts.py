@@ -34,7 +34,7 @@ def default_handler():
         (PlanSearch, "with_greedy"),
         (RoundBounds, "start"),
         (OptionalSteps, "__enter__"),
-        (analyses, "with_counted_rights"),
+        (analyses, "rights_fields"),
         (RoundClock, "notes"),
     ],
 )

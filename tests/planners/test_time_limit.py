@@ -41,7 +41,7 @@ from kubestow.planners.disruption.rebalance import api, decoding, final_passes
 from kubestow.planners.disruption.rebalance.round import MoveRequest
 from kubestow.reports.changes.consolidation import consolidation_report
 from kubestow.reports.changes.drain import drain_report
-from kubestow.solver import round_run, spare_core
+from kubestow.solver import greedy_run, spare_core
 from kubestow.solver.deadline import Deadline, OutOfTime, use_clock
 from kubestow.solver.plans.replay import ReplayFailure
 from kubestow.solver.timetable import SEARCH_STAGE, Timetable
@@ -534,13 +534,13 @@ def test_consolidation_does_not_start_from_part_of_a_gang(monkeypatch):
 
 
 def test_the_summary_of_pending_pods_says_that_greedy_exceeded_the_limit(monkeypatch):
-    now, greedy_outcome = [0.0], round_run.greedy_outcome
+    now, greedy_outcome = [0.0], greedy_run.greedy_outcome
 
     def slow_greedy(*arguments):
         now[0] += 40
         return greedy_outcome(*arguments)
 
-    monkeypatch.setattr(round_run, "greedy_outcome", slow_greedy)
+    monkeypatch.setattr(greedy_run, "greedy_outcome", slow_greedy)
     with use_clock(lambda: now[0]):
         summary = ks.pending(cluster(node("n", cpu="1"), pod("p").req(cpu="2"))).summary
     assert "exceeded: greedy and its replay 40.0 s" in summary.notes[-1]

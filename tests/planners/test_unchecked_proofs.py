@@ -5,7 +5,7 @@ from support.builders.what_if import cluster, node, pod
 
 import kubestow as ks
 from kubestow.planners.unchecked_proofs import UNCHECKED_ROUND
-from kubestow.solver import round_run
+from kubestow.solver import round as solver_round
 
 
 def notes_of_suggest(snapshot):
@@ -23,14 +23,15 @@ def notes_of_study(snapshot):
 @pytest.mark.parametrize("notes_of", [notes_of_suggest, notes_of_why, notes_of_study])
 @pytest.mark.parametrize("checked", [None, False])
 def test_note_follows_the_tiers_of_the_rounds(notes_of, checked, monkeypatch):
-    with_bounds = round_run.with_bounds
+    bound_fields = solver_round.bound_fields
 
     def marked(*arguments):
-        plan = with_bounds(*arguments)
-        tiers = tuple(tier.model_copy(update={"checked": checked}) for tier in plan.tiers)
-        return plan.model_copy(update={"tiers": tiers})
+        fields = bound_fields(*arguments)
+        return fields | {
+            "tiers": tuple(tier.model_copy(update={"checked": checked}) for tier in fields["tiers"])
+        }
 
-    monkeypatch.setattr(round_run, "with_bounds", marked)
+    monkeypatch.setattr(solver_round, "bound_fields", marked)
     pods = pod("large", cpu="2"), pod("a", cpu="1"), pod("b", cpu="1")
     notes = notes_of(cluster(node("n", cpu="2"), *pods))
     assert any(UNCHECKED_ROUND in note for note in notes) == (checked is False)

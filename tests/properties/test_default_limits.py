@@ -29,7 +29,7 @@ from support.sweeps import cases, seeds
 import kubestow as ks
 from kubestow.framework.build import build_cluster
 from kubestow.models.eviction_limits import EvictionLimits, GreedyHarm
-from kubestow.solver import round_run
+from kubestow.solver import greedy_run
 from kubestow.solver.api import solve
 from kubestow.solver.kernel import search
 from kubestow.solver.plans.replay import ReplayFailure, replay
@@ -211,7 +211,7 @@ def test_search_beside_greedy_ends_with_greedys_limits(seed, rights, monkeypatch
     ensure_compiled(search)
     snapshot = replace(protective(tiny_guards)(seed), limits=EvictionLimits(rights=rights))
     expected = solve(snapshot, OPTIONS)
-    monkeypatch.setattr(round_run, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(greedy_run, "_LATE_BASELINE_PODS", 0)
     set_search_parameters(monkeypatch, huge_model=0)
     plan, greedy = solve_and_replay(snapshot, replace(OPTIONS, workers=2, time_limit=3))
     check_within_limits(snapshot, plan, greedy)

@@ -7,10 +7,15 @@ import pytest
 from support.assertions.plans import OPTIONS
 from support.builders.core import cluster, node, pod
 
+from kubestow.framework.build import build_cluster
 from kubestow.models.progress import BACKGROUND_WORK, ignore_progress
-from kubestow.solver import api, round_run
+from kubestow.solver import api, replayed_plan
 from kubestow.solver.deadline import use_clock
 from kubestow.solver.greedy_pace import GreedyPace
+from kubestow.solver.greedy_run import Baseline
+from kubestow.solver.plan_search import PlanSearch
+from kubestow.solver.round_bounds import RoundBounds
+from kubestow.solver.round_clock import RoundClock
 from kubestow.solver.spare_core import ExpectedEnd
 
 TEN_PODS = cluster(node("a", cpu="10"), pod("p").req(cpu="1").times(10))
@@ -61,7 +66,7 @@ def test_remark_counts_the_output_after_greedy_and_agrees_with_the_note():
 
     def slow_indexing_and_output(phase, done=0, total=0):
         now[0] = max(now[0], 8.0 + 0.3 * done * phase.startswith("greedy, pass 1"))
-        if phase == round_run.PLAN_DOCUMENT_PHASE:
+        if phase == replayed_plan.PLAN_DOCUMENT_PHASE:
             now[0] = 20.0
             seen.update(text.partition(": ")[2] for text in BACKGROUND_WORK if "limit" in text)
 
@@ -98,18 +103,24 @@ class SlowGreedy:
         pass
 
 
+def search_beside(process, time_limit):
+    indexed, clock = build_cluster(TEN_PODS), RoundClock(replace(OPTIONS, time_limit=time_limit))
+    greedy = Baseline(indexed, clock, ignore_progress)
+    greedy.task.process = process
+    return clock, PlanSearch(indexed, clock, greedy, RoundBounds(indexed, clock), ignore_progress)
+
+
 def test_search_goes_on_until_greedy_can_end():
-    options = replace(OPTIONS, time_limit=10)
-    with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
-        run.baseline.process = SlowGreedy()
-        assert run.end_of_search().at == pytest.approx(100, abs=1)
+    with use_clock(lambda: 0.0):
+        clock, search = search_beside(SlowGreedy(), 10)
+        with clock:
+            assert search.end_of_search().at == pytest.approx(100, abs=1)
 
 
 def test_search_ends_earlier_if_decoding_is_slow():
-    options = replace(OPTIONS, time_limit=100)
-    with use_clock(lambda: 0.0), round_run.RoundRun(TEN_PODS, options, ignore_progress, 0.0) as run:
-        run.baseline.process = SimpleNamespace(is_busy=True, close=lambda: None)
-        ends = [run.end_of_search(seconds).at for seconds in (1, 2)]
+    with use_clock(lambda: 0.0):
+        _, search = search_beside(SimpleNamespace(is_busy=True), 100)
+        ends = [search.end_of_search(seconds).at for seconds in (1, 2)]
     assert ends[0] - ends[1] > 1
 
 

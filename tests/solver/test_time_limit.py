@@ -25,7 +25,7 @@ from kubestow.models import checkpoints
 from kubestow.planners.comparison.compare import compare
 from kubestow.planners.harm import cascade
 from kubestow.planners.harm.notes import harm_notes
-from kubestow.solver import api, round_run
+from kubestow.solver import api, greedy_run, replayed_plan, round_clock
 from kubestow.solver.arrays.costs import build_costs
 from kubestow.solver.arrays.model import build_model
 from kubestow.solver.deadline import Deadline, OutOfTime, peek_clock, uninterrupted, use_clock
@@ -159,13 +159,14 @@ def test_the_listener_of_model_building_can_abort_before_the_first_family_ends()
 
 def solve_with_delay(monkeypatch, step, seconds):
     """Solve a round in which one function of the solver's interface takes some seconds, and the rest none."""
-    now, function = [0.0], getattr(round_run, step)
+    module = replayed_plan if step == "replay" else greedy_run
+    now, function = [0.0], getattr(module, step)
 
     def delayed(*arguments):
         now[0] += seconds
         return function(*arguments)
 
-    monkeypatch.setattr(round_run, step, delayed)
+    monkeypatch.setattr(module, step, delayed)
     monkeypatch.setattr(tier_search.RoundSearch, "methods", lambda self: [])
     with use_clock(lambda: now[0]):
         return api.solve(overfull(0), replace(OPTIONS, time_limit=LIMIT))
@@ -187,14 +188,14 @@ def test_a_run_has_a_note_once_it_is_five_percent_late():
 
 
 def test_the_note_of_a_late_comparison_includes_the_wait_for_greedys_plan(monkeypatch):
-    now, receive = [0.0], round_run.run_to_the_end
+    now, receive = [0.0], round_clock.run_to_the_end
 
     def slow_process(function):
         now[0] += 30 * (function.__name__ == "receive")
         return receive(function)
 
-    monkeypatch.setattr(round_run, "run_to_the_end", slow_process)
-    monkeypatch.setattr(round_run, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(round_clock, "run_to_the_end", slow_process)
+    monkeypatch.setattr(greedy_run, "_LATE_BASELINE_PODS", 0)
     monkeypatch.setattr(tier_search.RoundSearch, "methods", lambda self: [])
     with use_clock(lambda: now[0]):
         plan, _ = api.solve_both(overfull(0), replace(OPTIONS, time_limit=LIMIT, workers=2))

@@ -17,8 +17,8 @@ from support.generators.variants import terminating
 from support.sweeps import seeds
 
 import kubestow as ks
+from kubestow.framework.build import build_cluster
 from kubestow.models.checkpoints import checkpoint
-from kubestow.models.progress import ignore_progress
 from kubestow.planners.check.documents import check_comparison
 from kubestow.planners.comparison import analyses
 from kubestow.planners.comparison.compare import compare
@@ -27,7 +27,6 @@ from kubestow.solver import round_clock
 from kubestow.solver.api import solve_round
 from kubestow.solver.deadline import NEVER, Deadline, use_clock
 from kubestow.solver.optional_steps import OptionalSteps
-from kubestow.solver.round_run import RoundRun
 
 # Greedy's choice of nodes costs all three pods of node c. With better choices, kube-scheduler still
 # reprieves the oldest pod there and evicts two, although one would do.
@@ -130,17 +129,17 @@ def test_unfinished_count_of_rights_is_not_given_as_a_count():
 
 @pytest.mark.parametrize("finish_seconds, n_finishes", [(1, 5.5), (4, 1.5), (20, 0)])
 def test_search_leaves_time_only_for_the_analyses_that_can_end(finish_seconds, n_finishes):
-    with RoundRun(ROUND, replace(OPTIONS, time_limit=60, workers=1), ignore_progress, 0.0) as round_:
-        analyses.reserve_analyses(round_, with_equal_rights=True)
-        round_.clock.measured_finish = finish_seconds
-        assert round_.clock.analysis_seconds == n_finishes * finish_seconds
+    clock = round_clock.RoundClock(replace(OPTIONS, time_limit=60, workers=1))
+    clock.analysis_finishes = analyses.Analyses(OPTIONS, None, is_comparison=True).finishes(
+        build_cluster(ROUND)
+    )
+    clock.measured_finish = finish_seconds
+    assert clock.analysis_seconds == n_finishes * finish_seconds
 
 
 def test_round_without_possible_victims_leaves_no_time_for_analyses():
     snapshot = cluster(node("a", cpu="4"), pod("running").priority(10).on("a"), pod("new").priority(10))
-    with RoundRun(snapshot, OPTIONS, ignore_progress, 0.0) as round_:
-        analyses.reserve_analyses(round_, with_equal_rights=True)
-        assert round_.clock.analysis_seconds == 0
+    assert not analyses.Analyses(OPTIONS, None, is_comparison=True).finishes(build_cluster(snapshot))
 
 
 def test_gang_that_starts_at_its_quorum_and_then_preempts_needs_no_extra_right():

@@ -16,7 +16,7 @@ from kubestow.instances.manifests import snapshot_of
 from kubestow.models.checkpoints import checkpoint
 from kubestow.models.errors import KubestowError
 from kubestow.models.eviction_limits import EvictionLimits
-from kubestow.solver import api, finishing, round_run
+from kubestow.solver import api, finishing, greedy_run, plan_search, replayed_plan
 from kubestow.solver.deadline import Deadline, use_clock
 from kubestow.solver.engines.engine import BackgroundTask
 from kubestow.solver.kernel import search
@@ -34,7 +34,7 @@ def threads(monkeypatch):
     # No model counts as small and every model as huge, so CP-SAT does not go first.
     set_search_parameters(monkeypatch, small_model=0, huge_model=0)
     only_methods(monkeypatch, LocalSearchMethod, ColumnGeneration)
-    monkeypatch.setattr(round_run, "_LATE_BASELINE_PODS", 0)
+    monkeypatch.setattr(greedy_run, "_LATE_BASELINE_PODS", 0)
     started, start = set(), threading.Thread.start
 
     def recording(self):
@@ -67,7 +67,7 @@ def have_ended(threads):
 def test_late_baseline_equals_greedy_alone(is_lost, monkeypatch):
     only_methods(monkeypatch)  # the search ends at once, with the empty plan
     if is_lost:
-        monkeypatch.setattr(round_run, "_greedy_task", lambda *_: os._exit(1))
+        monkeypatch.setattr(greedy_run, "_greedy_task", lambda *_: os._exit(1))
     optimal, greedy = api.solve_both(SNAPSHOT, THREE_WORKERS)
     assert greedy.steps == api.solve_greedy(SNAPSHOT).steps
     assert optimal.vector() <= greedy.vector()
@@ -90,14 +90,14 @@ def test_ctrl_c_after_greedy_keeps_the_plan(threads, monkeypatch):
 
 
 def test_search_starts_before_greedy_ends_and_ctrl_c_then_stops_both(threads, monkeypatch):
-    monkeypatch.setattr(round_run, "_greedy_task", lambda *_: threading.Event().wait(AMPLE_SECONDS))
+    monkeypatch.setattr(greedy_run, "_greedy_task", lambda *_: threading.Event().wait(AMPLE_SECONDS))
     monkeypatch.setattr(ColumnGeneration, "run", raising(KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt):
         api.solve(SNAPSHOT, THREE_WORKERS)
     assert have_ended(threads)
 
 
-@pytest.mark.parametrize("step", ["round_run.greedy_outcome", "round_run.build_plan"])
+@pytest.mark.parametrize("step", ["greedy_run.greedy_outcome", "replayed_plan.build_plan"])
 def test_error_outside_the_search_reaches_the_caller(step, threads, monkeypatch):
     end_search_early(monkeypatch)
     monkeypatch.setattr(f"kubestow.solver.{step}", raising(KubestowError("unsupported")))
@@ -117,14 +117,14 @@ def test_plan_is_finished_while_greedy_runs_and_replaced_if_greedy_is_better(mon
     monkeypatch.setattr("kubestow.solver.finishing._FILLING_SECONDS", -1)  # so that the plan stays empty
     only_methods(monkeypatch)
     monkeypatch.setattr(BackgroundTask, "is_busy", True)
-    replayed, replay = [], round_run.replay
+    replayed, replay = [], replayed_plan.replay
 
     def recording(cluster, plan, *arguments):
         replayed.append(len(plan.placed()))
         return replay(cluster, plan, *arguments)
 
     expected = len(api.solve_greedy(SNAPSHOT).placed())
-    monkeypatch.setattr(round_run, "replay", recording)
+    monkeypatch.setattr(replayed_plan, "replay", recording)
     assert len(api.solve(SNAPSHOT, THREE_WORKERS).placed()) == expected
     assert replayed == [0, expected]
 
@@ -145,7 +145,7 @@ def test_first_solution_gets_a_sweep_after_the_deadline_while_greedy_runs():
 def test_plan_is_not_built_if_a_better_greedy_ends_while_it_is_polished(monkeypatch):
     only_methods(monkeypatch)
     monkeypatch.setattr(BackgroundTask, "is_busy", True)
-    replayed, replay, polished = [], round_run.replay, finishing.polished
+    replayed, replay, polished = [], replayed_plan.replay, finishing.polished
 
     def ending_greedy(*arguments):
         monkeypatch.setattr(BackgroundTask, "is_busy", False)
@@ -157,7 +157,7 @@ def test_plan_is_not_built_if_a_better_greedy_ends_while_it_is_polished(monkeypa
 
     expected = len(api.solve_greedy(SNAPSHOT).placed())
     monkeypatch.setattr(finishing, "polished", ending_greedy)
-    monkeypatch.setattr(round_run, "replay", recording)
+    monkeypatch.setattr(replayed_plan, "replay", recording)
     api.solve(SNAPSHOT, THREE_WORKERS)
     assert replayed == [expected]
 
@@ -185,11 +185,11 @@ def test_step_is_aborted_soon_after_the_end_that_leaves_time_for_output(monkeypa
 @pytest.mark.slow
 def test_steered_search_starts_beside_greedy_and_is_no_worse(monkeypatch):
     snapshot = replace(SNAPSHOT, limits=EvictionLimits(rights="kube-scheduler"))
-    monkeypatch.setattr(round_run, "may_preempt_under_rights", lambda _: True)
+    monkeypatch.setattr(plan_search, "may_preempt_under_rights", lambda _: True)
     monkeypatch.setattr(BackgroundTask, "is_busy", True)
     phases = []
     plan = api.solve(
         snapshot, replace(THREE_WORKERS, time_limit=3), watch=lambda phase, *_: phases.append(phase)
     )
-    assert phases.index("searching for a first plan") < phases.index(round_run.WAITING_PHASE)
+    assert phases.index("searching for a first plan") < phases.index(greedy_run.WAITING_PHASE)
     assert plan.vector() <= api.solve_greedy(snapshot).vector()
