@@ -6,6 +6,7 @@ key, effective selector, maxSkew, minDomains and eligible nodes. For each group:
     remaining(d) + bound_by(d) − lowest <= maxSkew      for every domain d that receives a carrier
     lowest <= running(d') + new_matching(d')            for every domain d'
     lowest  = 0                                         with fewer domains than minDomains
+    lowest <= the highest minimum that an order reaches (`framework.planning.spread_reach`)
 
 All counts cover matching, non-terminating pods on eligible nodes. `running` are those in the input, and
 `remaining` those that are not evicted. `bound_by(d)` are the new ones whose own filter enforces K's limit:
@@ -32,6 +33,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from ..framework.definitions import names
+from ..framework.planning.spread_reach import highest_minima
 from ..framework.rules.spread import (
     SpreadConstraint,
     eligible_nodes,
@@ -69,6 +71,8 @@ class SpreadGroup:
         The nodes whose pods are counted under the constraint's inclusion policies.
     domains : tuple of int
         The domains with eligible nodes. The first `n_existing_domains` exist even if no node is bought.
+    highest_minimum : int or None
+        A bound on the minimum that follows from the carriers' other constraints.
     """
 
     constraint: SpreadConstraint
@@ -79,6 +83,7 @@ class SpreadGroup:
     domains: tuple[int, ...]
     n_existing_domains: int
     matching: Matching
+    highest_minimum: int | None = None
 
     @property
     def minimum_is_zero(self) -> bool:
@@ -148,7 +153,8 @@ class SpreadGroup:
         n_existing = len(totals) if n_existing is None else n_existing
         n_pods = sum(t.constant for t in totals) + sum(c.size for c in self.matching.classes)
         average = n_pods // max(1, n_existing)
-        return max(0, min([average, *(total.high for total in totals[:n_existing])]))
+        reachable = average if self.highest_minimum is None else self.highest_minimum
+        return max(0, min([average, reachable, *(total.high for total in totals[:n_existing])]))
 
     @cached_property
     def self_matching_carriers(self) -> list[PodClass]:
@@ -228,6 +234,8 @@ def _build_groups(
     exists = np.ones(cluster.n_nodes, dtype=np.bool_)
     exists[list(problem.optional)] = False
     domains_by_scope: dict[tuple[str, int], tuple[tuple[int, ...], int]] = {}
+    is_plain_round = constraints_of is hard_constraints and problem.mobility is None and not problem.optional
+    minima = highest_minima(cluster) if is_plain_round else {}
     groups = []
     for carriers in _collect_carriers(problem, constraints_of):
         constraint, eligible = carriers.constraint, carriers.eligible
@@ -248,6 +256,9 @@ def _build_groups(
                 matching=_matching_pods(
                     problem, constraint, carriers.classes[0].pod, include_terminating=False
                 ),
+                highest_minimum=minima.get(group_key(cluster, carriers.classes[0].pod, constraint))
+                if minima
+                else None,
             )
         )
     return tuple(groups)

@@ -29,10 +29,13 @@ POOLS_WITH_GROUPS: Final = 5
 NODE_CHOICE: Final = 6
 """The relaxation of the planners: which nodes are used or bought, and which pods move."""
 
-NODE_RELAXATION: Final = 7
+NODES_WITH_CARDS: Final = 7
 """Version 4 with each shared device as a bin."""
 
-NODE_RELAXATIONS: Final = (FIRST_NODE_RELAXATION, NODES_WITH_QUOTAS, NODE_RELAXATION)
+NODE_RELAXATION: Final = 8
+"""Version 7 with the minima that spread over several keys can reach."""
+
+NODE_RELAXATIONS: Final = (FIRST_NODE_RELAXATION, NODES_WITH_QUOTAS, NODES_WITH_CARDS, NODE_RELAXATION)
 
 VERIFIABLE_RELAXATIONS: Final = (1, POOL_RELAXATION_VERSION, POOLS_WITH_GROUPS, *NODE_RELAXATIONS)
 """The versions of a round's plan. In version 1, every victim needs a preemptor of higher priority."""

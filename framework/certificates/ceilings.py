@@ -13,7 +13,9 @@ from typing import TYPE_CHECKING
 
 import numpy as np
 
+from ...models.certificate import NODE_RELAXATION
 from ..definitions import names
+from ..planning.spread_reach import highest_minima
 from ..rules.affinity import existing_term_matches, incoming_term_matches, required_anti_affinity
 from ..rules.spread import eligible_nodes, group_key, hard_constraints, spread_matches
 from .partition import Partition
@@ -47,6 +49,8 @@ class Ceiling:
         The domain of each running pod that counts toward the limit unless it is evicted.
     raising_classes : list of int or None
         The classes whose pods can raise the minimum; None if the minimum is always 0.
+    highest_minimum : int or None
+        A bound on the minimum in every order of binding; none before version 8.
     """
 
     name: str
@@ -57,6 +61,7 @@ class Ceiling:
     counted: list[int]
     running: dict[int, int]
     raising_classes: list[int] | None = None
+    highest_minimum: int | None = None
 
     @property
     def counted_carriers(self) -> set[int]:
@@ -161,7 +166,8 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
             _, carriers = groups.setdefault(group_key(cluster, pod, constraint), (constraint, {}))
             carriers[cls] = None  # an ordered set
     partitions: dict[tuple[str, int], Partition] = {}  # by key and mask
-    for constraint, carriers in groups.values():
+    minima = highest_minima(cluster) if model.version >= NODE_RELAXATION else {}
+    for group, (constraint, carriers) in groups.items():
         pod, key = pods[next(iter(carriers))], constraint.topology_key
         eligible = eligible_nodes(cluster, pod, constraint)  # equal masks are one object
         if (key, id(eligible)) not in partitions:
@@ -182,4 +188,5 @@ def _spread(model: NodeModel) -> Iterator[Ceiling]:
             counted=[cls for cls in matching_classes if cls in carriers],
             running=_domain_by_pod(model, partition, running),
             raising_classes=None if minimum_is_zero else matching_classes,
+            highest_minimum=minima.get(group),
         )

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 import numpy as np
 
 from ...models import tiers
-from ...models.certificate import NODE_RELAXATION
+from ...models.certificate import NODE_RELAXATION, NODES_WITH_CARDS
 from ..cycle.runtime import framework_for
 from ..planning.default_limits import default_limits
 from ..planning.measures.weights import weights_of
@@ -85,7 +85,7 @@ class NodeModel:
     """
 
     def __init__(self, cluster: Cluster, version: int = NODE_RELAXATION) -> None:
-        self.cluster = cluster
+        self.cluster, self.version = cluster, version
         self.assumed_limits: Mapping[int, Ints] = {}
         self.initial_nodes = np.array([info.initial_node for info in cluster.pods], dtype=np.int64)
         masks = {pod: framework_for(cluster, pod).static_mask(pod) for pod in cluster.pending}
@@ -94,7 +94,7 @@ class NodeModel:
         self.free = np.stack([each.free for each in dimensions], axis=1)
         self.amounts = np.stack([each.amount for each in dimensions], axis=1)
         keys = self._class_keys(masks)
-        self.cards = cards = Cards(cluster, keys.__getitem__ if version >= NODE_RELAXATION else None)
+        self.cards = cards = Cards(cluster, keys.__getitem__ if version >= NODES_WITH_CARDS else None)
         classes: dict[Hashable, list[int]] = defaultdict(list)
         for pod, key in keys.items():
             classes[key, cards.request_of.item(pod), cards.leader_of.get(pod)].append(pod)

@@ -194,6 +194,8 @@ class PlacementLimits:
         # pods. With counts 0, 1 and 9 and 3 pods, the means are 3, 2 and 4, so the minimum is at most 2.
         totals = list(accumulate(sorted(running.values())))
         lowest_mean = min((total + max_earlier_pods) // k for k, total in enumerate(totals, 1))
+        if ceiling.highest_minimum is not None:
+            lowest_mean = min(lowest_mean, ceiling.highest_minimum)
         max_counts = np.array([*running.values()])  # if each domain got every such pod that it can hold
         reachable = totals[0]
         for cls, size in zip(ceiling.raising_classes, sizes, strict=True):

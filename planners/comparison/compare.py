@@ -91,7 +91,11 @@ def compare(
     explain = partial(_explain, given_round, diagnose)
     answer = run_analysed(snapshot, options, request, explain, without_violations=without_violations)
     best, (explained, equal_rights) = answer.best, answer.analysis
-    optimal, greedy, runs = best.plan, explained.greedy, GreedyVariants(runs=answer.greedy_runs.variants)
+    optimal, greedy = (
+        prepare(best.plan, best.cluster),
+        prepare(explained.greedy.plan, explained.greedy.cluster),
+    )
+    runs = GreedyVariants(runs=answer.greedy_runs.variants)
     comparison = compared(optimal, greedy)
     has_runs = with_variants and comparison.first_difference and not optimal.stats.interrupted
     comparison = comparison.model_copy(
@@ -117,7 +121,7 @@ def compare(
 class _Explained(NamedTuple):
     """The other schedulers' plans with their causes, and the notes on harm that no tier counts."""
 
-    greedy: Plan
+    greedy: SolvedRound
     given: Plan | None
     harm: tuple[str, ...]
 
@@ -140,7 +144,7 @@ def _explain(
     if causes_of and deadline.remaining > monotonic() - start:  # otherwise it names only the filters
         fields["pending_causes"] = causes_of(best, best.plan)
     harm = harm_notes(best, greedy, deadline=deadline, counts_pods=False)
-    return fields, _Explained(greedy_plan, given_plan, tuple(harm))
+    return fields, _Explained(replace(greedy, plan=greedy_plan), given_plan, tuple(harm))
 
 
 def reliant(optimal: Plan, plan: Plan) -> WithoutEvictions:

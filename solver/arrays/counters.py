@@ -10,7 +10,7 @@ running pod that no plan evicts.
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import IntEnum
 from functools import partial
 from itertools import compress
@@ -94,6 +94,8 @@ class DomainCounter:
         a spread constraint, but do not count against its limit.
     weights : mapping, optional
         For a ceiling of local search, how often one pod of each matching class counts.
+    highest_minimum : int, optional
+        For topology spread, a bound on the minimum in every order of binding.
     """
 
     rule: Rule
@@ -108,6 +110,7 @@ class DomainCounter:
     source: AffinityTerm | SpreadConstraint | None = None
     late: Collection[int] = ()
     weights: Mapping[int, int] | None = None
+    highest_minimum: int | None = None
 
 
 class TopologyKeys:
@@ -346,8 +349,10 @@ class _CounterBuilder:
                 pods = len(matched.fixed_nodes) + sum([len(c.pods) for c in matched.classes])
                 pods += sum([len(v.pods) for v in matched.victims])
                 # With fewer pods than domains, some domain stays empty and the minimum is zero.
-                from_zero = group.minimum_is_zero or pods < self._keys.sizes[key]
-                yield DomainCounter(
+                from_zero = (
+                    group.minimum_is_zero or pods < self._keys.sizes[key] or group.highest_minimum == 0
+                )
+                counter = DomainCounter(
                     Rule.CEILING if from_zero else Rule.SPREAD,
                     key,
                     group.constraint.max_skew,
@@ -359,7 +364,14 @@ class _CounterBuilder:
                     necessary=not soft,
                     source=group.constraint,
                     late=() if soft else self._fallen_back(matched.classes, group.carriers),
+                    highest_minimum=group.highest_minimum,
                 )
+                yield counter
+                if (
+                    group.highest_minimum and not from_zero
+                ):  # keeps local search to placements that have an order
+                    limit = counter.limit + group.highest_minimum
+                    yield replace(counter, rule=Rule.CEILING, limit=limit, necessary=False)
 
     def _fallen_back(self, matching: Sequence[PodClass], carriers: Sequence[PodClass]) -> Collection[int]:
         """Return the replicas that fell back beside carriers that did not, if a plan may bind them later."""

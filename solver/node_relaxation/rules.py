@@ -120,6 +120,7 @@ def _spread_ceiling(model: ArrayModel, counter: DomainCounter) -> Ceiling:
         n_raising_pods = max(n_raising_pods - 1, 0)
     counts = running.tolist()
     high = _highest_minimum(model, counter.key, counts, pending, n_raising_pods)
+    high = high if counter.highest_minimum is None else min(high, counter.highest_minimum)
     minimum = Minimum(low=min(counts), high=high, running=running, raising_classes=pending)
     return Ceiling(replace(relaxed, limit=counter.limit + high), minimum)
 
@@ -162,7 +163,7 @@ def affinities(model: ArrayModel) -> Iterator[Affinity]:
 
 def classes_with_omitted_rules(model: ArrayModel) -> set[int]:
     """Return the classes under a hard rule that local search has, and the relaxation lacks."""
-    counters = (each for each in model.counters if not (each.necessary or each.soft))
+    counters = (each for each in model.counters if not (each.necessary or each.soft or each.spread))
     return {k for each in counters for k in (*each.carriers, *each.matching)}
 
 

@@ -155,7 +155,7 @@ def test_why_names_the_limit_in_its_conflict():
         node("a", cpu="2"),
         VICTIM.on("a"),
         budget("db", app="db", allowed=0),
-        ks.group("job", min_count=2),
+        ks.group("job", gang=2),
         members,
         release="1.34",
     )

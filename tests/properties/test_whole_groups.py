@@ -8,6 +8,7 @@ from support.assertions.plans import OPTIONS, check_optimal, check_same, solve_a
 from support.assertions.tampering import with_steps
 from support.builders.combined_rounds import side_by_side
 from support.builders.core import budget, cluster, composite, group, node, pod
+from support.generators.variants import without_default_limits
 from support.generators.whole_groups import (
     tiny_whole_trees,
     tiny_wholes,
@@ -96,7 +97,7 @@ def test_generated_rounds_often_evict_whole_groups():
         "greedy is inadmissible": 0,
     }
     for seed in range(60):
-        optimal, greedy = solve_and_replay(tiny_wholes(seed), OPTIONS)
+        optimal, greedy = solve_and_replay(without_default_limits(tiny_wholes(seed)), OPTIONS)
         if not optimal.stats.admissible:
             continue
         index = build_cluster(tiny_wholes(seed))

@@ -1,0 +1,80 @@
+"""The bound on the minimum of spread over several keys holds in every order, and proves the plain case."""
+
+from random import Random
+
+import pytest
+from support.assertions.expected_optima import web
+from support.assertions.plans import AMPLE_SECONDS, check_optimal
+from support.builders.core import cluster, node, pod
+from support.sweeps import seeds
+
+import kubestow as ks
+from kubestow.framework.build import build_cluster
+from kubestow.framework.planning.spread_reach import highest_minima
+
+REPLICA = web.req(cpu="1").spread("zone").spread("hostname")
+
+
+def zones(*sizes):
+    return [node(f"n{z}-{k}", cpu="8", zone=f"z{z}") for z, size in enumerate(sizes) for k in range(size)]
+
+
+def nested_spread(seed):
+    """Return a tiny round whose replicas spread over hosts, and over zones or regions."""
+    random = Random(seed)
+    zone_of = random.choice([(0, 0, 1), (0, 0, 0, 1), (0, 0, 1, 2), (0, 0, 1, 1)])
+    nodes = [
+        node(f"n{k}", cpu=str(random.randint(1, 4)), zone=f"z{zone}").label(
+            region=f"r{zone // 2 if random.random() < 0.9 else k % 2}"
+        )
+        for k, zone in enumerate(zone_of)
+    ]
+    matching = web.req(cpu="1")
+    running = [
+        random.choice([matching, matching, pod("other").req(cpu="1")])
+        .named(f"old{k}")
+        .priority(random.choice([0, 10]))
+        .on(f"n{random.randrange(len(nodes))}")
+        for k in range(random.choice([0, 0, 1, 2, 3]))
+    ]
+    replica = matching.priority(10)
+    for key in ["hostname", *random.choice([["zone"], ["zone"], ["region"], ["zone", "region"]])]:
+        min_domains = random.choice([None] * 6 + [3])
+        replica = replica.spread(key, max_skew=random.choice([1, 1, 1, 2]), min_domains=min_domains)
+    newcomer = random.choice([matching, matching.spread("zone"), matching.spread("hostname"), replica])
+    newcomers = [newcomer.named("new").priority(random.choice([5, 10, 20]))] * (random.random() < 0.4)
+    return cluster(*nodes, *running, *newcomers, replica.times(random.randint(4, 6)))
+
+
+@pytest.mark.parametrize("seed", seeds(12, 600))
+def test_optimum_and_bound_agree_with_the_exhaustive_search(seed):
+    check_optimal(nested_spread(seed))
+
+
+def test_many_generated_rounds_have_a_bound():
+    assert sum(bool(highest_minima(build_cluster(nested_spread(seed)))) for seed in range(60)) >= 15
+
+
+@pytest.mark.parametrize(
+    "others, minima",
+    [
+        ([], [0, 2]),
+        # Without constraints, two matching pods can fill the empty nodes, so the others get a second pod.
+        ([web.named("free").req(cpu="1").times(2)], []),
+    ],
+)
+def test_minimum_rises_only_if_every_node_can_get_a_pod(others, minima):
+    snapshot = cluster(*zones(4, 4, 2), *others, REPLICA.times(10 + 2 * bool(minima)))
+    assert sorted(highest_minima(build_cluster(snapshot)).values()) == minima
+
+
+@pytest.mark.parametrize(
+    "sizes, n_placed", [((32, 32, 16), 50), pytest.param((400, 400, 200), 602, marks=pytest.mark.slow)]
+)
+def test_deployment_over_unequal_zones_is_proven_and_certified(sizes, n_placed):
+    snapshot = cluster(*zones(*sizes), REPLICA.times(2 * sum(sizes)))
+    solution = ks.solve(snapshot, workers=1, time_limit=AMPLE_SECONDS)
+    plan = solution.plan
+    assert (len(plan.placed()), plan.status) == (n_placed, "OPTIMAL")
+    assert [certificate.relaxation for certificate in plan.certificates] == [8]
+    assert ks.check(solution).holds
