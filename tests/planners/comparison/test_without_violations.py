@@ -47,7 +47,9 @@ def test_interrupted_second_search_keeps_the_plan(monkeypatch):
         raise KeyboardInterrupt
 
     monkeypatch.setattr(without_violations, "solve_round", interrupt)
-    plan = ks.solve(VIOLATING, workers=1).plan
+    with pytest.raises(KeyboardInterrupt) as raised:
+        ks.solve(VIOLATING, workers=1)
+    plan = raised.value.result.plan
     assert (len(plan.placed()), plan.without_violations.proven, plan.stats.interrupted) == (1, False, True)
 
 

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 from support.assertions.plans import AMPLE_SECONDS, OPTIONS
+from support.generators.variants import without_default_limits
 from support.runners.kernels import ensure_compiled
 from support.runners.search_params import only_methods, set_search_parameters
 
@@ -23,7 +24,7 @@ from kubestow.solver.kernel import search
 from kubestow.solver.search.array_methods import LocalSearchMethod
 from kubestow.solver.search.relaxation_methods import ColumnGeneration
 
-SNAPSHOT = snapshot_of(deployments(20, seed=1, apps=12, demand=1.2))
+SNAPSHOT = without_default_limits(snapshot_of(deployments(20, seed=1, apps=12, demand=1.2)))
 THREE_WORKERS = replace(OPTIONS, workers=3)
 
 

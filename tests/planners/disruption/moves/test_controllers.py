@@ -440,7 +440,9 @@ def test_interrupt_in_the_second_search_keeps_the_answer_and_its_condition(monke
         return blocked_by_pdbs(indexed, options)
 
     monkeypatch.setattr(move_rounds, "_blocked_by_pdbs", interrupt_without_pdbs)
-    answer = plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *brokers(cpu="3"))).answer
+    with pytest.raises(KeyboardInterrupt) as raised:
+        plan(cluster(node("n1", cpu="4"), node("n2", cpu="4"), *brokers(cpu="3")))
+    answer = raised.value.result.answer
     assert answer.conditions
     interrupted = answer.stats.interrupted if plan is free_nodes else answer.interrupted
     assert interrupted
