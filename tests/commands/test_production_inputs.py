@@ -45,7 +45,7 @@ def test_large_model_plan_is_checked_rendered_and_applied(folder, monkeypatch):
     assert json.loads(text)["stats"]["verified"]
     (folder / "plan.json").write_text(text)
     run("check plan.json cluster.json")
-    assert "Binding" in run("apply-plan plan.json -o yaml")
+    assert "Binding" in run("apply-plan plan.json --bypass-pdbs -o yaml")
     run("report plan.json --instance cluster.json -o plan.html")
     assert "medium-0" in (folder / "plan.html").read_text()
 
