@@ -23,6 +23,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...framework.build import build_cluster
+from ...framework.planning.default_limits import with_fixed_limits
 from ...framework.state.state import State
 from ...models.errors import KubestowError
 from ...models.plan import Plan, Stats, Step
@@ -99,7 +100,7 @@ def _check_evidence(snapshot: Snapshot, document: Mapping[str, Any]) -> Iterator
         return
     highest = max(info.priority for info in subject.infos)
     yield Finding(f"its priority is {document['priority']}", document["priority"] == highest, "looked up")
-    query = replace(snapshot, asked=tuple(sorted(subject.keys)))
+    query = replace(with_fixed_limits(cluster), asked=tuple(sorted(subject.keys)))
     if document["answer"] in ("placed", "atACost", "placeable"):
         yield from _check_placement(query, subject, document)
         return

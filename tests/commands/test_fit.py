@@ -97,7 +97,12 @@ def test_document_has_every_field(run_fit):
     assert list(document["optimal"]) == [
         "copies", "bound", "proven", "waitingScheduled", "nodes", "evictions", "next",
     ]  # fmt: skip
-    assert document["limits"] == {"maxEvictions": None, "maxViolations": 0, "neverEvict": []}
+    assert document["limits"] == {
+        "maxEvictions": None,
+        "maxViolations": 0,
+        "neverEvict": [],
+        "disruption": {"pdbEvictions": {}, "protectedVictims": []},
+    }
 
 
 def test_name_output_lists_nodes(run_fit):

@@ -257,7 +257,7 @@ def test_different_release_marks_instances_changed(suite):
     results = results_by_instance(suite, code=1)
     assert {item["state"] for item in results.values()} == {"changed"}
     assert (
-        "kube-scheduler 1.36 was recorded, kube-scheduler 1.34 is requested"
+        "kube-scheduler 1.36, default limits was recorded, kube-scheduler 1.34, default limits is requested"
         in results["../free.yaml"]["reason"]
     )
 

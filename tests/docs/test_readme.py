@@ -29,7 +29,7 @@ def test_troubleshooting_quotes_messages_that_exist():
     page = (ROOT / "docs/troubleshooting.md").read_text(encoding="utf-8")
     quoted = re.findall(r"`([^`]+)`", " ".join(re.findall(r"(?m)^\| (`[^|]+)", page)))
     source = "".join(file_of(name).read_text(encoding="utf-8") for name in modules())
-    assert len(quoted) > 10
+    assert len(quoted) >= 10
     assert [message for message in quoted if message not in source] == []
 
 

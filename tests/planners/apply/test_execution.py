@@ -15,6 +15,7 @@ from support.generators.devices import tiny_devices
 from support.generators.groups import tiny_groups
 from support.generators.guards import tiny_guards
 from support.generators.rounds import small
+from support.generators.variants import without_default_limits
 from support.generators.volumes import tiny_volumes
 from support.runners.apply import (
     Client,
@@ -120,7 +121,7 @@ def bundled(name):
 def admissible_plans(text, folder, **changes):
     """Return the objects and the admissible plans."""
     documents, snapshot = cluster_of(text, folder)
-    snapshot = replace(snapshot, **changes)
+    snapshot = without_default_limits(replace(snapshot, **changes))  # so that some evictions are refused
     return documents, [
         with_budget_preconditions(p, snapshot) for p in solve_both(snapshot) if p.stats.admissible
     ]
